@@ -35,7 +35,7 @@ pub(crate) fn decide(class: Class, status: &Status) -> Next {
             .with_request_id(details.request_id)
             .with_detail(Detail::of(status));
         return match (details.retry, class) {
-            (Retry::Never, _) => Next::Fail(error),
+            (Retry::Never, _) => Next::Fail(error.with_unknown(details.code == "OUTCOME_UNKNOWN")),
             (Retry::Safe, _) | (Retry::SameSequence, Class::Repeatable) => Next::Again(error),
             (Retry::SameSequence, Class::Once) => Next::Fail(error.with_unknown(true)),
         };

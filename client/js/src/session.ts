@@ -45,7 +45,7 @@ export class Attempt {
   /** Runs an action of `POST /web` and returns its `data`. */
   action<T>(action: string, parameters: Members, header?: Record<string, string>): Promise<T> {
     const body = JSON.stringify({ action, env: this.credentials.env, access_token: this.credentials.accessToken, ...parameters });
-    return this.send({ path: '/web', body, header }).then((response) => bodyOf(response).data as T);
+    return this.send({ path: '/web', body, header, statesAge: header?.['Idempotency-Key'] !== undefined }).then((response) => bodyOf(response).data as T);
   }
 }
 

@@ -34,6 +34,8 @@ export interface Request {
   body: string | ArrayBuffer;
   method?: 'POST' | 'PUT';
   header?: Record<string, string>;
+  /** Whether a repetition says how old it is, so that a server that has forgotten its key does not apply it again. */
+  statesAge?: boolean;
   /** Only for requests that may take long. */
   timeoutMs?: number;
 }
@@ -74,6 +76,11 @@ export class Budget {
   noteAbandoned(): void {
     this.abandoned++;
     this.deadline = undefined;
+  }
+
+  /** The header with the time since the first request, if there has been one. */
+  age(): Record<string, string> {
+    return this.firstSentAt === undefined ? {} : { 'X-Yunbase-Age': String(Math.abs(Date.now() - this.firstSentAt)) };
   }
 
   /** Throws if no more requests may be sent. Otherwise returns the remaining time. */
@@ -172,11 +179,12 @@ export class Transport {
     const start: Start<Response> = (resolve, reject, progress) => {
       // A write that is held back here has not been sent, so it can wait for any length of time.
       if (isCutOff()) throw unreachable('interrupted', true);
+      const age = request.statesAge ? budget.age() : {};
       const remainingMs = budget.admit();
       const task = wx.request({
         url: base + request.path,
         method: request.method ?? 'POST',
-        header: { 'content-type': 'application/json', ...request.header },
+        header: { 'content-type': 'application/json', ...request.header, ...age },
         data: request.body,
         dataType: '其他',
         timeout: request.timeoutMs ?? Math.min(REQUEST_TIMEOUT_MS, remainingMs),

@@ -54,7 +54,8 @@ pub(super) async fn deploy(session: &Session, functions: Vec<Function>) -> yunba
             name: function.name.to_owned(),
             package_path: path,
             package_version: stored.file.version,
-            config: Some(FunctionConfig { timeout_s: TIMEOUT_S, ..function.config }),
+            // The checkers expect every run to end, and accept a second one after a fault.
+            config: Some(FunctionConfig { timeout_s: TIMEOUT_S, repeatable: true, ..function.config }),
             force: true,
             ..DeployedFunction::default()
         });

@@ -120,7 +120,7 @@ impl Workload for Triggers {
             let trigger = ChangeTrigger {
                 name: "every-change".to_owned(),
                 collection: CHANGED.to_owned(),
-                retries: RETRIES,
+                retries: Some(RETRIES),
                 ..ChangeTrigger::default()
             };
             let function = Function {

@@ -43,7 +43,7 @@ test('with peers it forwards calls, is reported, and notices its repair', async 
   await shop.grow();
   await stop(node);
   await shop.restart(node, without);
-  await shop.deploy({ order: { source: ORDER }, place: { source: PLACE_ONCE } });
+  await shop.deploy({ order: { source: ORDER }, again: { source: ORDER, repeatable: true }, place: { source: PLACE_ONCE, repeatable: true } });
   assert.equal(await shop.call(node, 'forwarded', { attempt: 1 }), 'forwarded');
   assert.deepEqual(await shop.steps('forwarded'), [ONCE]);
   await retry(async () => assert.match((await shop.attempt(['status', '--check'])).stdout, /unfit \(runtime\)/));
@@ -65,27 +65,33 @@ for (const role of ['leader', 'follower']) {
     return role === 'leader' ? leader : others(leader)[0];
   };
 
-  test(`a ${role} that wakes from a pause does nothing for calls that were taken over`, async (t) => {
+  test(`a ${role} that wakes from a pause finishes the calls that have written, and no other`, async (t) => {
     const node = await victim();
     const [peer, third] = others(node);
-    const [running, claimed, unread, alive] = ['running', 'claimed', 'unread', 'alive'].map((name) => `${name}-${role}`);
-    const firsts = [[node, running, 1], [node, claimed, 2], [third, alive, 1]].map(([to, key, attempt]) => shop.call(to, key, { attempt, ms: 6000 }));
-    await shop.begun(running, claimed, alive);
+    const keys = ['running', 'claimed', 'repeatable', 'unwritten', 'unread', 'alive'].map((name) => `${name}-${role}`);
+    const [running, claimed, repeatable, unwritten, unread, alive] = keys;
+    const call = (to, key, options) => shop.call(to, key, { name: key === repeatable ? 'again' : 'order', ...options });
+    const firsts = [call(node, unwritten, { attempt: 1, waitMs: 6000 })];
+    firsts.push(...[[node, running, 1], [node, claimed, 2], [node, repeatable, 1], [third, alive, 1]].map(([to, key, attempt]) => call(to, key, { attempt, ms: 6000 })));
+    await shop.begun(running, claimed, repeatable, alive);
     signal('SIGSTOP', node);
     t.after(() => signal('SIGCONT', node));
-    firsts.push(shop.call(node, unread, { attempt: 1 }));
+    firsts.push(call(node, unread, { attempt: 1 }));
     await sleep(3000);
     const began = Date.now();
-    await Promise.all([running, claimed, unread, alive].map(async (key) => {
-      assert.equal(await shop.call(peer, key, { attempt: 3 }), key);
+    await Promise.all(keys.map(async (key) => {
+      const result = await call(peer, key, { attempt: 3 });
+      assert.equal(result.code ?? result, [running, claimed].includes(key) ? 'OUTCOME_UNKNOWN' : key);
       t.diagnostic(`${key}: answered in ${Date.now() - began} ms`);
     }));
     signal('SIGCONT', node);
     await Promise.allSettled(firsts);
     await healthy();
     await sleep(1000);
-    assert.deepEqual(await shop.steps(running, claimed, unread, alive), [['began', ...ONCE], ['began', ...ONCE], ONCE, ONCE]);
-    assert.equal((await shop.rows('storage', 'ls')).filter((file) => JSON.stringify(file).includes(running)).length, 1);
+    assert.deepEqual(await shop.steps(repeatable, unwritten, unread, alive), [['began', ...ONCE], ONCE, ONCE, ONCE]);
+    // The node may give them up when it finds that it has lost contact.
+    for (const steps of await shop.steps(running, claimed)) assert.deepEqual(steps, ONCE.filter((name) => steps.includes(name)));
+    assert.equal((await shop.rows('storage', 'ls')).filter((file) => JSON.stringify(file).includes(unwritten)).length, 1);
   });
 
   test(`a stopping ${role} finishes its calls, and their repetitions wait`, async () => {
@@ -102,18 +108,19 @@ for (const role of ['leader', 'follower']) {
   });
 }
 
-test('a call that fails because its node lost its peers can be repeated', async (t) => {
+test('a call that fails because its node lost its peers runs again only if it is repeatable', async (t) => {
   await healthy();
   const [node, ...peers] = shop.nodes;
-  const first = shop.call(node, 'cut-off', { attempt: 1, ms: 3000 });
-  await shop.begun('cut-off');
+  const firsts = ['order', 'again'].map((name) => shop.call(node, `cut-${name}`, { name, attempt: 1, ms: 3000 }));
+  await shop.begun('cut-order', 'cut-again');
   signal('SIGSTOP', ...peers);
   t.after(() => signal('SIGCONT', ...peers));
-  assert.equal((await first).code, 'SERVER_TIMEOUT');
+  for (const first of firsts) assert.equal((await first).code, 'SERVER_TIMEOUT');
   // Until the function's requests have failed.
   await sleep(7000);
   signal('SIGCONT', ...peers);
   await healthy();
-  assert.equal(await shop.call(peers[0], 'cut-off', { attempt: 2 }), 'cut-off');
-  assert.deepEqual(await shop.steps('cut-off'), [['began', ...ONCE]]);
+  assert.equal((await shop.call(peers[0], 'cut-order', { attempt: 2 })).code, 'OUTCOME_UNKNOWN');
+  assert.equal(await shop.call(peers[0], 'cut-again', { name: 'again', attempt: 2 }), 'cut-again');
+  assert.deepEqual(await shop.steps('cut-order', 'cut-again'), [['began'], ['began', ...ONCE]]);
 });

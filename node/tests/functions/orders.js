@@ -15,8 +15,9 @@ const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 `;
 
 const ORDER = `${PRELUDE}
-exports.main = async ({ ms = 0, isAwaited = true, parent }, { request_id: key }) => {
+exports.main = async ({ waitMs = 0, ms = 0, isAwaited = true, parent }, { request_id: key }) => {
   if (parent) return step(parent, 'nested');
+  await sleep(waitMs);
   await step(key, 'began');
   const rest = sleep(ms).then(() => Promise.all([
     step(key, 'ended'),
@@ -42,7 +43,7 @@ class Shop extends Site {
    * Returns the result or the error of a call. Without `attempt` it has no idempotency key, like a call of an official SDK.
    * @param {Node} node
    * @param {string} key
-   * @param {{name?: string, attempt?: number, ms?: number, isAwaited?: boolean}} [options]
+   * @param {{name?: string, attempt?: number, waitMs?: number, ms?: number, isAwaited?: boolean}} [options]
    * @returns {Promise<any>}
    */
   async call(node, key, { name = 'order', attempt, ...event } = {}) {

@@ -126,9 +126,9 @@ class Cluster {
 
   /** @param {Record<string, {source: string, triggers?: object[]}>} functions */
   async deploy(functions) {
-    for (const [name, { source, triggers = [] }] of Object.entries(functions)) {
+    for (const [name, { source, triggers = [], ...settings }] of Object.entries(functions)) {
       write(`functions/${name}/index.js`, source);
-      write(`functions/${name}/config.json`, JSON.stringify({ timeout: 60, triggers }));
+      write(`functions/${name}/config.json`, JSON.stringify({ timeout: 60, triggers, ...settings }));
     }
     await this.cli('deploy', path.join(scratch, 'functions'));
   }

@@ -29,6 +29,7 @@ pub mod master_key;
 pub mod mutant;
 pub mod policy;
 pub mod priority;
+pub mod repetition;
 pub mod retention;
 pub mod roles;
 pub mod scan_threads;

@@ -233,6 +233,24 @@ impl SystemStore {
         }
     }
 
+    /// Applies update operators to the record whose `_id` the filter names; `false` if it does not match. With `or_add`, a missing record is
+    /// made from the filter and the update.
+    pub async fn change(
+        &self,
+        scope: &Scope,
+        collection: &str,
+        (filter, update): (RawDocumentBuf, RawDocumentBuf),
+        or_add: bool,
+    ) -> Result<bool, Failure> {
+        let update = UpdateOp { filter, update, upsert: or_add, ..UpdateOp::default() };
+        let op = Op::Update { collection: collection.to_owned(), update };
+        match self.run_creating(scope, &[collection], op).await {
+            Ok(OpReply::Updated { matched, .. }) => Ok(or_add || matched > 0),
+            Ok(_) => Err(unexpected()),
+            refused => inserted(refused),
+        }
+    }
+
     /// Removes all records that match.
     pub async fn remove_all(&self, scope: &Scope, collection: &str, filter: Document) -> Result<(), Failure> {
         or_empty(self.remove(scope, collection, &filter, true).await).map(drop)

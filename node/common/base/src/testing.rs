@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use serde_json::{Map, Value};
+use yunbase_docdb_core::fence::Conditions;
 use yunbase_docdb_core::memory::MemoryStore;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_docdb_core::{Budget, Database, Entry, Options, Step, WritePlan};
@@ -17,6 +18,7 @@ use crate::clock::Clock;
 use crate::cluster::map::SharedMap;
 use crate::cluster::records::{CLUSTER_ENV, ENVIRONMENTS, EnvRecord, KEYS, NODES, SETTINGS};
 use crate::cluster::refresh;
+use crate::functions::fence;
 use crate::policy::{POLICIES, Policy, Preset};
 
 pub const ENV: &str = "demo";
@@ -162,7 +164,8 @@ impl Fixture {
             return Ok(self.database.read(&call.env, &call.op, &budget, now_ms)?);
         }
         let _turn = self.writing.lock();
-        let mut plan = WritePlan::new(&call.env, call.op, None)?;
+        let fence = fence::current().and_then(|fence| fence.stamp(&call.env).cloned());
+        let mut plan = WritePlan::new(&call.env, call.op, None)?.with_conditions(Conditions { fence, age_ms: None });
         let reply = loop {
             match plan.next(&self.database, now_ms, &expired)? {
                 Step::Done(reply) => break reply,

@@ -11,6 +11,7 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::task::JoinSet;
 use yunbase_base::call::{Failure, Retry, overloaded};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::functions::fence;
 use yunbase_base::priority::Thread;
 
 /// From here on a body is large; reading it as JSON takes about a millisecond.
@@ -53,7 +54,7 @@ impl LargeRequests {
             .handle()
             .map_err(|error| overloaded(&format!("failed to start the threads for large requests: {error}")))?;
         let mut only = JoinSet::new();
-        only.spawn_on(request, &handle);
+        only.spawn_on(fence::carry(request), &handle);
         match only.join_next().await {
             Some(Ok(outcome)) => Ok(outcome),
             Some(Err(error)) if error.is_panic() => resume_unwind(error.into_panic()),

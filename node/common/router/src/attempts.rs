@@ -8,15 +8,18 @@ use yunbase_base::call::{Call, Failure, Found, Lookup, ReadLevel, Retry, Session
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::fitness::Fitness;
 use yunbase_base::functions::fence;
+use yunbase_base::transact::Step;
 use yunbase_consensus::{GroupId, NodeId};
+use yunbase_docdb_core::fence::{self as fenced, Conditions};
 use yunbase_docdb_core::limits::SESSION_WINDOW;
+use yunbase_docdb_core::manage;
 use yunbase_docdb_core::op::OpReply;
 
 use crate::forward::ForwardError;
 use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse};
 use crate::group_runtime::{Attempt, GroupRuntime, WriteRequest};
 use crate::outcome::{doubt, settle};
-use crate::{Router, author, cursors, requester};
+use crate::{Router, author, conditions, cursors, requester};
 
 /// First pause after an attempt that found no leader; doubles up to the second. A vote takes some
 /// milliseconds, so the first retries come soon; a watch on the leader cuts the pause short anyway.
@@ -84,8 +87,14 @@ impl Router {
     ) -> Result<OpReply, Failure> {
         let mut pause = Pause::new(self, call.deadline);
         let mut doubtful = false;
+        let fence = fence::current();
+        let is_stamped = fence.as_ref().is_some_and(|fence| fence.stamp(&call.env).is_some());
+        // The record of a call cannot change together with another environment. What is written to an area takes effect only later.
+        if !is_stamped && manage::owner_of(&call.env).is_none() {
+            fence::mark().await?;
+        }
         loop {
-            if let Some(fence) = fence::current() {
+            if let Some(fence) = &fence {
                 fence.check().await.map_err(|failure| doubt(failure, doubtful))?;
             }
             let attempt = if let Some(local) = self.leading(group) {
@@ -108,6 +117,12 @@ impl Router {
                     Box::pin(pause.follow(&call.env, &mut group)).await
                 }
                 Attempt::Done(outcome) => {
+                    // Under the caller's own name, the reply may be that to another attempt.
+                    if let Some(fence) =
+                        fence.as_ref().filter(|_| is_stamped && outcome.is_ok() && call.session.is_none())
+                    {
+                        fence.note_write();
+                    }
                     return outcome.map_err(|failure| doubt(failure, doubtful));
                 }
                 Attempt::NotLeader(_) | Attempt::Unknown(_) => Box::pin(pause.wait(group)).await,
@@ -135,10 +150,15 @@ impl Router {
         session: Option<SessionSequence>,
         request_id: &str,
     ) -> ForwardRequest {
+        let conditions = match body {
+            ForwardBody::Write(_) | ForwardBody::Transaction { step: Step::Commit, .. } => conditions::current(env),
+            _ => Conditions::default(),
+        };
         ForwardRequest {
             env: env.to_owned(),
             group: group.0,
             body,
+            conditions,
             author: author::current().map(Arc::unwrap_or_clone),
             requester: requester::current().id(),
             session,
@@ -154,7 +174,9 @@ impl Router {
         request: &'a ForwardRequest,
         deadline: Instant,
     ) -> impl Future<Output = Result<ForwardResponse, ForwardError>> {
-        let level = self.map.lifecycle().level();
+        // A fence shows that the cluster has reached its level, even if this node has not learned of that yet.
+        let proven = if request.conditions.fence.is_some() { fenced::LEVEL } else { 0 };
+        let level = self.map.lifecycle().level().max(proven);
         self.forward.call(node, level, request, deadline)
     }
 

@@ -10,7 +10,7 @@ use yunbase_base::transact::{Step, Transact, TransactionCall};
 use crate::forward::Leader;
 use crate::forward::codec::{ForwardRequest, ForwardResponse};
 use crate::requester::Requester;
-use crate::{Contact, Router, author};
+use crate::{Contact, Router, author, conditions};
 
 /// A shared router.
 #[derive(Clone)]
@@ -81,8 +81,9 @@ impl Leader for RouterHandle {
         let router = self.0.clone();
         let author = request.author.take().map(Arc::new);
         let requester = request.requester.map_or(Requester::App, Requester::Forwarded);
+        let conditions = std::mem::take(&mut request.conditions);
         let run = requester.scope(async move { router.lead(request).await });
-        Box::pin(author::scope(author, run))
+        Box::pin(author::scope(author, conditions::scope(conditions, run)))
     }
 }
 

@@ -9,6 +9,7 @@
 
 mod attempts;
 mod author;
+mod conditions;
 mod confirmations;
 mod contact;
 mod cursors;

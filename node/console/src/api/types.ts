@@ -428,8 +428,11 @@ export interface ChangeTrigger {
   kinds: string[];
   /** A query in Extended JSON that the document must match: after the change or, for a delete, before it. */
   filter: string;
-  /** Number of retries when the function fails; the change then goes to the dead-letter queue. 0 = 5. */
-  retries: number;
+  /**
+   * Number of retries when the function fails; the change then goes to the dead-letter queue. Unset = 5, but none after a run that
+   * has had an effect, unless the function is `repeatable`.
+   */
+  retries?: number | undefined;
 }
 
 export interface ChangeTriggerInput {
@@ -439,7 +442,10 @@ export interface ChangeTriggerInput {
   kinds?: string[] | undefined;
   /** A query in Extended JSON that the document must match: after the change or, for a delete, before it. */
   filter?: string | undefined;
-  /** Number of retries when the function fails; the change then goes to the dead-letter queue. 0 = 5. */
+  /**
+   * Number of retries when the function fails; the change then goes to the dead-letter queue. Unset = 5, but none after a run that
+   * has had an effect, unless the function is `repeatable`.
+   */
   retries?: number | undefined;
 }
 
@@ -1525,6 +1531,8 @@ export interface FunctionConfig {
   httpPaths: string[];
   /** Hosts that the function may connect to, as `host`, `*.host` or `host:port`; empty = all that the nodes' policy allows. */
   allowedHosts: string[];
+  /** Whether a call may run again after an attempt that has had an effect and was cut off. */
+  repeatable: boolean;
 }
 
 /** The settings of a function version. */
@@ -1543,6 +1551,8 @@ export interface FunctionConfigInput {
   httpPaths?: string[] | undefined;
   /** Hosts that the function may connect to, as `host`, `*.host` or `host:port`; empty = all that the nodes' policy allows. */
   allowedHosts?: string[] | undefined;
+  /** Whether a call may run again after an attempt that has had an effect and was cut off. */
+  repeatable?: boolean | undefined;
 }
 
 export interface FunctionFigures {

@@ -65,6 +65,7 @@ const config: FunctionConfig = {
   changes: [{ name: 'paid', collection: 'orders', kinds: ['insert', 'update'], filter: '{"paid":true}', retries: 5 }],
   httpPaths: ['/pay', '/hooks/payment'],
   allowedHosts: ['api.mch.weixin.qq.com'],
+  repeatable: false,
 };
 
 const version = (number: number, hours: number, createdBy: string, digest = `d${number}`): FunctionVersion => ({

@@ -12,7 +12,7 @@ use crate::catalog::{self, Access, Collection};
 use crate::change_log::{ChangeKind, ChangeRef};
 use crate::command::{self, Command, CommandReply, StepCounts, WriteOp};
 use crate::draft::Draft;
-use crate::error::{Error, ErrorCode, Result};
+use crate::error::{Error, ErrorCode, ErrorKind, Result};
 use crate::filter::WorkScope;
 use crate::index_build::BuildStep;
 use crate::keys::{self, CollectionId};
@@ -59,6 +59,7 @@ pub(crate) fn command(
         ))
     })?;
     let (command, author) = command.split_author();
+    let (command, conditions) = command.split_conditions();
     state.author = author;
     let _shared = WorkScope::of_command(command.op.whole_documents());
     let _semantics = semantics::Scope::of_level(state.level());
@@ -70,7 +71,11 @@ pub(crate) fn command(
     let mut progress = StepProgress::default();
     if let Some(request) = command.session {
         match state.sessions.look_up(draft, request)? {
-            Ok(Seen::New) => {}
+            Ok(Seen::New) => {
+                if let Err(error) = state.sessions.check_repetition(conditions.age_ms, state.clock_ms()) {
+                    return Ok(encode_reply(&Err(error)));
+                }
+            }
             Ok(Seen::InProgress(earlier)) => progress = earlier,
             Ok(Seen::Finished(reply)) => return Ok(reply),
             Err(error) => return Ok(encode_reply(&Err(error))),
@@ -79,11 +84,17 @@ pub(crate) fn command(
         progress.counts = step.earlier;
     }
     let place = Place { log_index, now_ms: command.now_ms };
-    let executed = match execute(state, draft, &place, &command, progress) {
-        Ok(executed) => {
-            definition::log(state, draft, &place, &command.env, &command.op)?;
-            Ok(executed)
-        }
+    let write = |state: &mut State, draft: &mut Draft<'_>| -> Result<Executed, Failure> {
+        let executed = execute(state, draft, &place, &command, progress)?;
+        definition::log(state, draft, &place, &command.env, &command.op)?;
+        Ok(executed)
+    };
+    let executed = match &conditions.fence {
+        Some(fence) => fence.around(state, draft, (&place, &command.env), write),
+        None => write(state, draft),
+    };
+    let executed = match executed {
+        Ok(executed) => Ok(executed),
         Err(Failure::Refused(error)) => {
             draft.rollback();
             Err(error)
@@ -102,9 +113,12 @@ pub(crate) fn command(
         &reply,
         Err(error) if matches!(error.code, ErrorCode::Replan | ErrorCode::AccessChanged)
     );
+    // The attempt that has taken over may send the same idempotency key.
+    let is_superseded = matches!(&reply, Err(error) if error.kind.as_deref() == Some(&ErrorKind::Superseded));
     let stored = encode_reply(&reply);
     if let Some(request) = command.session
         && !is_replan
+        && !is_superseded
     {
         let clock_ms = state.clock_ms();
         state.sessions.used(draft, request, clock_ms)?;
@@ -236,6 +250,7 @@ fn execute(
         WriteOp::CommitChecked(checked) => transaction::commit_checked(state, draft, place, env, checked),
         WriteOp::Guarded { .. } => Err(Error::internal("access guards cannot be nested").into()),
         WriteOp::Authored { .. } => Err(Error::internal("authors cannot be nested").into()),
+        WriteOp::Fenced { .. } | WriteOp::Repeated { .. } => Err(Error::internal("conditions cannot be nested").into()),
         WriteOp::History { collection, step } => history::execute(state, draft, place, (env, collection), step),
         WriteOp::Expire { collection, index, ids } => expiry::step(state, draft, place, (*collection, *index), ids),
         WriteOp::SetValidator { collection, schema, level } => {
@@ -302,7 +317,7 @@ fn open_session(
     Ok(Executed { reply, progress: None })
 }
 
-fn create_collection(
+pub(crate) fn create_collection(
     state: &mut State,
     draft: &mut Draft<'_>,
     place: &Place,

@@ -11,6 +11,7 @@ use serde_bytes::ByteBuf;
 
 use crate::codec::{self, Magic};
 use crate::error::{Error, ErrorKind, Result};
+use crate::fence::{Conditions, Fence};
 use crate::guard::Guard;
 use crate::history::{self, Author};
 use crate::keys::{CollectionId, IndexId, Position};
@@ -50,6 +51,19 @@ impl Command {
             WriteOp::Authored { author, op } => (Self { op: *op, ..self }, Some(author)),
             _ => (self, None),
         }
+    }
+
+    /// The command without [`WriteOp::Fenced`] and [`WriteOp::Repeated`], and what they demand.
+    pub(crate) fn split_conditions(self) -> (Self, Conditions) {
+        let (op, fence) = match self.op {
+            WriteOp::Fenced { fence, op } => (*op, Some(fence)),
+            op => (op, None),
+        };
+        let (op, age_ms) = match op {
+            WriteOp::Repeated { age_ms, op } => (*op, Some(age_ms)),
+            op => (op, None),
+        };
+        (Self { op, ..self }, Conditions { fence, age_ms })
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self> {
@@ -167,6 +181,16 @@ pub(crate) enum WriteOp {
     History {
         collection: String,
         step: history::Step,
+    },
+    /// A write of one attempt of a function's call. Only its author is outside it. From feature level 6.
+    Fenced {
+        fence: Fence,
+        op: Box<WriteOp>,
+    },
+    /// A write with an idempotency key that was first sent so long ago. It comes next inside the fence. From feature level 6.
+    Repeated {
+        age_ms: u64,
+        op: Box<WriteOp>,
     },
 }
 

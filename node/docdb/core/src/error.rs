@@ -43,6 +43,8 @@ pub enum ErrorCode {
     AccessChanged,
     /// A document that a transaction had read is no longer as it was.
     TransactionConflict,
+    /// A repeated write was not applied, because its first attempt may have been.
+    OutcomeUnknown,
 }
 
 impl ErrorCode {
@@ -64,6 +66,7 @@ impl ErrorCode {
             Self::PermissionDenied => "DATABASE_PERMISSION_DENIED",
             Self::AccessChanged => "ACCESS_CHANGED",
             Self::TransactionConflict => "DATABASE_TRANSACTION_CONFLICT",
+            Self::OutcomeUnknown => "OUTCOME_UNKNOWN",
         }
     }
 }
@@ -116,6 +119,8 @@ pub enum ErrorKind {
         /// The collection that lacks it.
         collection: String,
     },
+    /// The write belongs to an attempt of a call that may no longer write.
+    Superseded,
 }
 
 /// A refusal: what is wrong, where, and what to do about it. Part of replicated replies, so equal on all nodes.

@@ -13,6 +13,7 @@ use serde_bytes::ByteBuf;
 
 use crate::codec::{self, DecodeError, Magic};
 use crate::command::{Change, StepCounts, Target, WriteOne, WriteOp, WriteStep};
+use crate::fence::{Fence, Unclaimed};
 use crate::guard::{Guard, Joined};
 use crate::history;
 use crate::keys::{CollectionId, IndexId, Position};
@@ -144,6 +145,11 @@ fn write_operations() {
             op: Box::new(WriteOp::OpenSession),
         },
         WriteOp::History { collection: name(), step: history::Step::Trim { before_ms: 2 } },
+        WriteOp::Fenced {
+            fence: Fence { run: "r".into(), token: 1, unclaimed: Some(Unclaimed { node: 2, time_limit_ms: 3 }) },
+            op: Box::new(WriteOp::OpenSession),
+        },
+        WriteOp::Repeated { age_ms: 1, op: Box::new(WriteOp::OpenSession) },
     ];
     check(&variants, include_str!("golden/write_op.txt"));
 }

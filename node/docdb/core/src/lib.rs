@@ -20,6 +20,7 @@
 //! | opening, applying, reading | `database`, `digest`, `point_read`, `read`, `statistics`, `total` |
 //! | writes: on the leader, in the log, on every replica | `write_plan`, `dry_run`, `command`, `apply`, `change`, `write`, `validator`, `draft`, `partial_apply` |
 //! | what requests of end users are held to | `guard` |
+//! | what writes of functions and repeated writes are held to | `fence`, `keyed` |
 //! | what exists, what is remembered | `catalog`, `state`, `session`, `change_log`, `backlog` |
 //! | who changed what, and undoing it | `history`, `merge` |
 //! | feature level, dropped collections, restores | `manage`, `semantics`, `definition` |
@@ -69,6 +70,7 @@ mod executor;
 mod expiry;
 mod explain;
 pub mod expr;
+pub mod fence;
 pub mod filter;
 mod geo;
 mod guard;

@@ -201,6 +201,17 @@ impl Sessions {
         interpret(record.as_deref(), request)
     }
 
+    /// Refuses the repetition of a keyed write that has no outcome here, if it may have had one.
+    pub(crate) fn check_repetition(&self, age_ms: Option<u64>, now_ms: i64) -> Result<()> {
+        if age_ms.is_some_and(|age_ms| self.keyed.may_have_forgotten(age_ms, now_ms)) {
+            return Err(Error::new(
+                ErrorCode::OutcomeUnknown,
+                "the outcome is unknown: this write was first sent too long ago to be repeated; check whether it took effect",
+            ));
+        }
+        Ok(())
+    }
+
     /// Notes a request of the session, its time coarsely.
     pub(crate) fn used(&mut self, draft: &mut Draft<'_>, request: SessionSequence, now_ms: i64) -> StorageResult<()> {
         if request.is_keyed() {

@@ -26,7 +26,7 @@ pub enum Urgency {
 const CLUSTER_ENV: &str = "_cluster";
 const USERS: &str = "_sys.users";
 const FUNCTION_LOGS: &str = "_sys.function_logs";
-const FUNCTION_RUNS: &str = "_sys.function_runs";
+const FUNCTION_RUNS: &str = crate::fence::RUNS;
 const PAY_ORDERS: &str = "_sys.pay_orders";
 
 /// `_sys.function_runs` must stay ordinary: the refusal of its claim keeps a payment notice or a trigger waiting until
@@ -99,7 +99,7 @@ fn of_op(env: &str, op: &WriteOp) -> Urgency {
             }
         }
         WriteOp::Manage(management) => of_management(management),
-        WriteOp::Authored { op, .. } => of_op(env, op),
+        WriteOp::Authored { op, .. } | WriteOp::Fenced { op, .. } | WriteOp::Repeated { op, .. } => of_op(env, op),
         WriteOp::History { step, .. } => match step {
             history::Step::Undo { .. } | history::Step::CheckedUndo { .. } => Urgency::Ordinary,
             _ => Urgency::Owner,
@@ -149,7 +149,7 @@ fn of_target(env: &str, target: &Target) -> Urgency {
         (Change::Remove, _) => Urgency::Owner,
         // An erasure removes a user's calls from the logs, and a notice marks its order. New orders are ordinary.
         (Change::Update(_), FUNCTION_LOGS | PAY_ORDERS) if !target.upsert => Urgency::Owner,
-        // Only the discarding of results updates these records. Calls insert or replace them.
+        // Updates discard results, or renew and end calls that have begun. A claim inserts or replaces its record.
         (Change::Update(_), FUNCTION_RUNS) if !target.upsert => Urgency::Owner,
         (Change::Update(update), USERS) if disables(update) => Urgency::Owner,
         (_, collection) => of_collection(env, collection),

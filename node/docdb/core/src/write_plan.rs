@@ -22,6 +22,7 @@ use crate::database::Database;
 use crate::dry_run::{has_patterns, rehearse};
 use crate::error::{Error, ErrorCode, Result};
 use crate::executor;
+use crate::fence::{self, Conditions};
 use crate::filter::{Filter, FilterContext};
 use crate::guard::Guard;
 use crate::history::{self, Author};
@@ -76,6 +77,7 @@ pub struct WritePlan {
     /// What the write is held to.
     guard: Option<Box<Guard>>,
     author: Option<Author>,
+    conditions: Conditions,
     replans: u32,
     outcome: Option<OpReply>,
     examined: Examined,
@@ -131,6 +133,7 @@ impl WritePlan {
             work: work(op)?,
             guard,
             author: None,
+            conditions: Conditions::default(),
             replans: 0,
             outcome: None,
             examined: Examined::default(),
@@ -150,6 +153,14 @@ impl WritePlan {
     #[must_use]
     pub fn with_author(mut self, author: Option<Author>) -> Self {
         self.author = author;
+        self
+    }
+
+    /// Holds each of its commands to `conditions`. A fence exists only in a cluster that has reached [`fence::LEVEL`], so it applies even
+    /// if this group is still about to learn of that.
+    #[must_use]
+    pub fn with_conditions(mut self, conditions: Conditions) -> Self {
+        self.conditions = conditions;
         self
     }
 
@@ -220,6 +231,15 @@ impl WritePlan {
         let op = match &self.guard {
             Some(guard) => WriteOp::Guarded { guard: guard.clone(), op: Box::new(op?) },
             None => op?,
+        };
+        let is_keyed = self.session.is_some_and(SessionSequence::is_keyed);
+        let op = match self.conditions.age_ms.filter(|_| is_keyed && database.level() >= fence::LEVEL) {
+            Some(age_ms) => WriteOp::Repeated { age_ms, op: Box::new(op) },
+            None => op,
+        };
+        let op = match &self.conditions.fence {
+            Some(fence) => WriteOp::Fenced { fence: fence.clone(), op: Box::new(op) },
+            None => op,
         };
         let op = match self.author.as_ref().filter(|_| database.level() >= history::LEVEL) {
             Some(author) => WriteOp::Authored { author: author.clone(), op: Box::new(op) },

@@ -91,6 +91,7 @@ pub(super) async fn answer(
     }
     let keyed = keyed::Keyed {
         name: keyed::name_of(parts, &identity, &members),
+        age_ms: keyed::age_of(parts)?,
         inner: operator::gate(state, parts, identity.access),
     };
     let gate = &keyed.inner;

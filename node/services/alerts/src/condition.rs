@@ -50,6 +50,8 @@ pub enum Kind {
     CallersUnconfirmed,
     /// The value is the percentage of failed calls, and the detail is the last error code.
     FunctionFailing,
+    /// The value is the number of calls of the function that were recently cut off after an effect.
+    CallsCutOff,
     /// The value is the number of dead letters.
     DeadLetters,
     /// The subject is the function, the detail is its trigger, and the value is the time of the oldest change that waits.

@@ -133,6 +133,12 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
                 "{value}% of its recent calls failed, the last with {detail}. Run `yunbase fn logs {subject} --errors --env {env}`."
             ),
         ),
+        Kind::CallsCutOff => (
+            format!("Calls of function {subject} of environment {env} were cut off half done"),
+            format!(
+                "Calls in the last hour: {value}. They have had an effect, and were not run again. Run `yunbase doctor` for the list."
+            ),
+        ),
         Kind::DeadLetters => (
             format!("Database triggers of environment {env} have left changes unhandled"),
             format!(
@@ -259,6 +265,10 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
             format!(
                 "近期 {value}% 的调用失败，最近的错误是 {detail}。请运行 `yunbase fn logs {subject} --errors --env {env}`。"
             ),
+        ),
+        Kind::CallsCutOff => (
+            format!("环境 {env} 的云函数 {subject} 有调用中途中断"),
+            format!("最近一小时共 {value} 次。它们已产生效果，且没有再次运行。请运行 `yunbase doctor` 查看列表。"),
         ),
         Kind::DeadLetters => (
             format!("环境 {env} 的数据库触发器有变更未能处理"),

@@ -17,8 +17,8 @@ use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::ejson::well_formed_bytes;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::functions::call::{Arrival, CallFunctions, FunctionAnswer, FunctionCall, Source};
-use yunbase_base::functions::fence::Fence as _;
+use yunbase_base::functions::call::{Arrival, CallFunctions, Effect, FunctionAnswer, FunctionCall, Source};
+use yunbase_base::functions::fence::{self, Fence as _};
 use yunbase_base::functions::limits::DEPTH_MAX;
 use yunbase_base::shared_barrier;
 use yunbase_base::system_store::Scope;
@@ -35,10 +35,10 @@ use crate::access::{Initiator, Receivers};
 use crate::conversion::Conversions;
 use crate::engine::Engine;
 use crate::fences::{CallFence, Fences};
-use crate::first_attempts::FirstAttempts;
 use crate::hosts::Hosts;
 use crate::identity::{Identities, key_ids};
 use crate::in_use::InUse;
+use crate::level5::Level5;
 use crate::logs::{CallLog, OK};
 use crate::metrics::CallMetrics;
 use crate::packages::Packages;
@@ -70,7 +70,7 @@ pub(crate) struct Parts {
     pub(crate) identities: Identities,
     pub(crate) hosts: Hosts,
     pub(crate) runs: Runs,
-    pub(crate) first_attempts: FirstAttempts,
+    pub(crate) level5: Level5,
     pub(crate) fences: Arc<Fences>,
     pub(crate) drain: Arc<Drain>,
     pub(crate) map: SharedMap,
@@ -155,6 +155,12 @@ impl Calls {
             Err(failure) => return (Err(failure), false),
         };
         if call.once {
+            // It has a fence of its own, so for the calling function it is an effect outside.
+            if let Some(fence) = parent.fence
+                && let Err(failure) = fence.mark().await
+            {
+                return (Err(failure), false);
+            }
             return (self.run_once(&scope, call, &resolved, arrival).await, false);
         }
         let arrived = parent.informed.unwrap_or(arrival.at);
@@ -172,7 +178,7 @@ impl Calls {
     ) -> (Result<FunctionAnswer, Failure>, Observed) {
         let context = || {
             let attempt = fence.map(|fence| fence.attempt.clone());
-            Context::of(call, attempt, resolved.sender.clone())
+            Context::of(call, attempt, resolved.sender.clone()).reporting_to(fence)
         };
         // If no peer takes the call, it runs here: the function may not need the runtime's packages.
         if self.0.engine.missing_runtime().is_some()
@@ -198,8 +204,14 @@ impl Calls {
         (outcome, observed)
     }
 
-    /// Runs a call forwarded by another node.
-    pub(crate) async fn run_forwarded(&self, call: &FunctionCall, context: Context) -> Ran {
+    /// Runs a call forwarded by another node. Also returns whether it was interrupted.
+    pub(crate) async fn run_forwarded(&self, call: &FunctionCall, context: Context) -> (Ran, bool) {
+        let fence = context.attempt.map(|attempt| self.0.fences.open(scope_of(call), attempt));
+        let ran = self.run_for_peer(call, context.sender, fence.as_ref()).await;
+        (ran, fence.is_some_and(|fence| fence.is_interrupted()))
+    }
+
+    async fn run_for_peer(&self, call: &FunctionCall, sender: Option<String>, fence: Option<&Arc<CallFence>>) -> Ran {
         let _work = self.0.drain.start();
         if self.0.drain.phase() >= Phase::Closed {
             return Ran::Unable("this node is shutting down".to_owned());
@@ -211,16 +223,16 @@ impl Calls {
             Err(failure) => return Ran::Answered(Err(failure)),
         };
         let (arrived, mut observed) = (Instant::now(), Observed::default());
-        let resolved = Resolved { runnable, sender: context.sender };
-        let Some(attempt) = context.attempt else {
+        let resolved = Resolved { runnable, sender };
+        let Some(fence) = fence else {
             return Box::pin(self.run_here(call, &resolved, arrived, None, &mut observed)).await;
         };
-        let (fence, mut unable) = (self.0.fences.open(scope, attempt), None);
+        let mut unable = None;
         if let Err(failure) = fence.check().await {
             return Ran::Answered(Err(failure));
         }
         let running = Box::pin(async {
-            let here = self.run_here(call, &resolved, arrived, Some(&fence), &mut observed);
+            let here = self.run_here(call, &resolved, arrived, Some(fence), &mut observed);
             let outcome = match here.await {
                 Ran::Answered(outcome) => outcome,
                 Ran::Unable(why) => {
@@ -230,7 +242,7 @@ impl Calls {
             };
             (outcome, observed)
         });
-        let (outcome, _) = self.0.fences.run(&fence, running).await;
+        let (outcome, _) = self.0.fences.run(fence, running).await;
         unable.map_or(Ran::Answered(outcome), Ran::Unable)
     }
 
@@ -261,7 +273,12 @@ impl Calls {
         };
         let code = Code::of(call);
         if runnable.version.config.is_server() {
-            let mut outcome = Box::pin(self.post_event(&runner, call, runnable)).await;
+            let posted = Box::pin(self.post_event(&runner, call, runnable));
+            let mut outcome = match fence {
+                // The node cannot tell a server's own failure from a crash.
+                Some(fence) => fence::scope(fence.clone(), posted).await.inspect_err(|_| fence.interrupt()),
+                None => posted.await,
+            };
             if let (Some(code), Err(failure)) = (&code, &mut outcome) {
                 code.mask_failure(failure);
             }
@@ -307,6 +324,17 @@ impl Calls {
             }
             Err(CallError { reason: Reason::Unavailable(why), ended: None }) => return Ran::Unable(why),
             Err(error) => {
+                if let Some(fence) = fence
+                    && !matches!(
+                        error.reason,
+                        Reason::Threw { .. }
+                            | Reason::BadResult(_)
+                            | Reason::NotLoaded(..)
+                            | Reason::EventTooLarge { .. }
+                    )
+                {
+                    fence.interrupt();
+                }
                 let mut ended = error.ended.map(|ended| *ended).unwrap_or_default();
                 // The log gets the stack. The caller gets only the message.
                 if let Reason::Threw { stack, .. } = &error.reason
@@ -445,6 +473,10 @@ impl CallFunctions for Calls {
     fn shed(&self, env: &str, function: &str, forecast: Forecast) -> Option<Bottleneck> {
         let (prefix, runner) = (worker_prefix(env, function), self.0.engine.started()?);
         runner.shed(function, |version| version.id.starts_with(&prefix), forecast)
+    }
+
+    fn retire<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, Result<Effect, Failure>> {
+        Box::pin(self.retire_id(call))
     }
 
     fn call(&self, call: FunctionCall) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {

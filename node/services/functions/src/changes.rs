@@ -7,8 +7,9 @@
 //!   before the change; `event` describes the encoding. Above 256 KiB the documents are omitted and `"Truncated":true` is
 //!   added.
 //! * Every change is delivered, even if nodes fail, and runs once. Changes to one document are delivered in order.
-//! * A failed run is retried as often as the trigger specifies. The change then becomes a dead letter, and the next
-//!   change is delivered. An attempt does not count if the function could not be run because no leader or worker was
+//! * A failed run is retried as often as the trigger specifies. One that has had an effect is retried only if the trigger states its
+//!   retries or the function is `repeatable`, and one that was also cut off only in the second case. The change then becomes a dead
+//!   letter, and the next change is delivered. An attempt does not count if the function could not be run because no leader or worker was
 //!   available.
 //! * The database keeps a change until the stored positions of its triggers have passed it. If a full disk makes it give some
 //!   up, a dead letter records the loss.
@@ -73,7 +74,7 @@ pub(crate) fn check(trigger: &ChangeTrigger) -> Result<(), String> {
         return Err("kinds must be chosen from `insert`, `update` and `delete`".to_owned());
     }
     if !(0..=RETRIES_MAX).contains(&trigger.retries) {
-        return Err(format!("retries must be between 1 and {RETRIES_MAX}"));
+        return Err(format!("retries must be between 0 and {RETRIES_MAX}"));
     }
     Matcher::new("", trigger).map(drop)
 }

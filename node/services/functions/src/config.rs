@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::limits::{
-    CONCURRENCY_MAX, MEMORY_MIB, MEMORY_MIB_MAX, MEMORY_MIB_MIN, PATHS_MAX, TIMEOUT_S, TIMEOUT_S_MAX, TRIGGERS_MAX,
-    VARIABLES_BYTES_MAX,
+    CONCURRENCY_MAX, MEMORY_MIB, MEMORY_MIB_MAX, MEMORY_MIB_MIN, PATHS_MAX, RETRIES, TIMEOUT_S, TIMEOUT_S_MAX,
+    TRIGGERS_MAX, VARIABLES_BYTES_MAX,
 };
 use yunbase_base::functions::paths::{AUTH_PREFIX, bare, other_form};
 use yunbase_base::functions::server;
@@ -19,8 +19,6 @@ use crate::{changes, timers};
 const TEXT_BYTES_MAX: usize = 255;
 /// Allowed hosts per function.
 const HOSTS_MAX: usize = 100;
-/// Default number of retries of a database trigger.
-const RETRIES: u32 = 5;
 
 /// Prefixes of variables that nobody may set: the vendor's, and ours.
 const RESERVED_PREFIXES: [&str; 4] = ["TENCENTCLOUD_", "SCF_", "_SCF_", "YUNBASE_"];
@@ -148,6 +146,7 @@ pub(crate) fn config_of(function: &str, requested: proto::FunctionConfig) -> Res
         changes: requested.changes.into_iter().map(change_of).collect(),
         http_paths: requested.http_paths.iter().map(|path| path_of(path)).collect::<Result<_, _>>().map_err(bad)?,
         allowed_hosts: requested.allowed_hosts,
+        repeatable: requested.repeatable,
     };
     check(&config).map_err(bad)?;
     Ok(config)
@@ -230,10 +229,8 @@ fn change_of(requested: proto::ChangeTrigger) -> ChangeTrigger {
             false => requested.kinds,
         },
         filter: requested.filter,
-        retries: match requested.retries {
-            0 => RETRIES.into(),
-            retries => retries.into(),
-        },
+        retries: requested.retries.unwrap_or(RETRIES).into(),
+        states_default_retries: requested.retries == Some(RETRIES),
     }
 }
 

@@ -1,8 +1,7 @@
-//! Stops the requests of an attempt of an idempotent call once another attempt has replaced it.
+//! The fences of the attempts that run on this node, found by the keys of their functions.
 //!
-//! A node takes over a call by writing its [record](crate::runs). So a linearizable read of that record confirms an attempt, and no
-//! write is needed. A confirmation lasts for [`CONFIRMED_FOR`], and the node that takes over waits longer than that before it runs
-//! the function. A write that the old node had already sent cannot be recalled.
+//! The database decides which attempt may write ([`yunbase_docdb_core::fence`]). A fence gives the router its attempt's stamp, stores the
+//! mark before an effect outside, and observes whether a fault of the node or the cluster has had a part in the outcome.
 
 use std::any::Any;
 use std::collections::HashMap;
@@ -20,19 +19,18 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::FunctionAnswer;
-use yunbase_base::functions::fence::{self, Fence};
+use yunbase_base::functions::fence::{self, Fence, Stamp};
 use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
 use yunbase_base::shared_barrier;
 use yunbase_base::system_store::{Scope, SystemStore};
+use yunbase_docdb_core::ErrorKind;
+use yunbase_docdb_core::op::Op;
 use yunbase_workers::call::Observed;
 
+use crate::level5::{CONFIRMED_FOR, Confirmation};
 use crate::record::{RUNS, RunRecord};
 use crate::runs::taken_over;
 
-/// Most calls end sooner, and so need only the read at their start.
-const CONFIRMED_FOR: Duration = Duration::from_millis(500);
-/// Leaves the old attempt's last write time to commit.
-pub(crate) const TAKEOVER_WAIT: Duration = CONFIRMED_FOR.saturating_mul(2);
 /// A read that an isolated node has not completed after this time shows that it is cut off.
 const STALL: Duration = Duration::from_secs(1);
 /// After a stall of this length, requests of the function may have failed.
@@ -65,6 +63,9 @@ pub(crate) struct Attempt {
     pub(crate) id: String,
     pub(crate) node: u64,
     pub(crate) number: i64,
+    /// What its writes carry. `None` below feature level 6.
+    #[serde(default)]
+    pub(crate) stamp: Option<Stamp>,
 }
 
 /// The fences of this node, by the hashes of their keys' ids.
@@ -82,12 +83,16 @@ pub(crate) struct CallFence {
     scope: Scope,
     store: SystemStore,
     is_isolated: IsIsolated,
+    confirmation: Confirmation,
     state: Mutex<State>,
 }
 
 #[derive(Default)]
 struct State {
-    confirmed: Option<Instant>,
+    /// Whether the call's record is known to have this attempt's mark.
+    is_marked: bool,
+    /// Whether a function of the attempt has timed out, crashed or met an error of the cluster.
+    is_interrupted: bool,
     verdict: Option<Verdict>,
     /// The longest wait for a read while the node was isolated.
     stalled: Duration,
@@ -98,9 +103,11 @@ struct State {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Verdict {
-    /// Another attempt runs, or is expected to.
-    Replaced,
-    /// It has ended as the call's owner, so work that it did not await may go on.
+    /// The call belongs to another attempt.
+    Superseded,
+    /// It has ended without an outcome, so its caller will ask again.
+    Abandoned,
+    /// It has ended, and what it did not await cannot come between another attempt's effects.
     Released,
 }
 
@@ -124,6 +131,7 @@ impl Fences {
             scope,
             store: self.store.clone(),
             is_isolated: self.is_isolated.clone(),
+            confirmation: Confirmation::default(),
             state: Mutex::default(),
         })
     }
@@ -154,7 +162,11 @@ impl Fences {
         let _running = Running(self, fence);
         let ((outcome, observed), was_paused) = noticing_pauses(attempt).await;
         let is_harmless = observed.is_repeatable || matches!(&outcome, Err(failure) if failure.retry == Retry::Safe);
-        let may_release = is_harmless || fence.check().await.is_ok();
+        // Work that an unmarked attempt has left behind must still get past the fence.
+        let may_release = match fence.attempt.stamp {
+            Some(_) => is_harmless || fence.is_marked(),
+            None => is_harmless || fence.check().await.is_ok(),
+        };
         let mut state = fence.state.lock();
         let is_suspect = match &outcome {
             // The function may have caught the error of a query.
@@ -165,12 +177,12 @@ impl Fences {
             Err(_) => false,
         };
         let outcome = match state.verdict {
-            Some(Verdict::Replaced) => Err(taken_over()),
+            Some(Verdict::Superseded) => return (Err(taken_over()), observed),
             _ if is_suspect => Err(cut_off()),
             _ => outcome,
         };
         state.verdict = match &outcome {
-            Err(failure) if failure.retry == Retry::SameSequence => Some(Verdict::Replaced),
+            Err(failure) if failure.retry == Retry::SameSequence => Some(Verdict::Abandoned),
             _ => may_release.then_some(Verdict::Released),
         };
         (outcome, observed)
@@ -231,12 +243,14 @@ impl CallFence {
             false => Instant::now(),
         };
         let is_first = Box::pin(self.record(since)).await?.is_none();
-        self.state.lock().confirmed = is_first.then_some(since);
+        if is_first {
+            self.confirmation.note(since);
+        }
         Ok(is_first)
     }
 
     /// The call's record as of `since` or later.
-    async fn record(&self, since: Instant) -> Result<Option<RunRecord>, Failure> {
+    pub(crate) async fn record(&self, since: Instant) -> Result<Option<RunRecord>, Failure> {
         let read = shared_barrier::scope(async {
             shared_barrier::declare_read_only();
             Box::pin(self.store.get::<RunRecord>(&self.scope, RUNS, &self.attempt.id)).await
@@ -252,45 +266,85 @@ impl CallFence {
                 let mut state = self.state.lock();
                 state.stalled = state.stalled.max(waited);
                 if waited >= STALL_MAX {
+                    state.is_interrupted = true;
                     return Err(cut_off());
                 }
             }
         }
     }
 
-    fn is_confirmed(&self) -> Result<bool, Failure> {
-        let state = self.state.lock();
-        match state.verdict {
-            Some(Verdict::Replaced) => Err(taken_over()),
-            Some(Verdict::Released) => Ok(true),
-            None => Ok(state.confirmed.is_some_and(|at| at.elapsed() < CONFIRMED_FOR)),
-        }
+    pub(crate) fn is_marked(&self) -> bool {
+        self.state.lock().is_marked
+    }
+
+    pub(crate) fn is_superseded(&self) -> bool {
+        self.state.lock().verdict == Some(Verdict::Superseded)
+    }
+
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.state.lock().is_interrupted
+    }
+
+    /// Notes that a function of the attempt has timed out, crashed or met an error of the cluster.
+    pub(crate) fn interrupt(&self) {
+        self.state.lock().is_interrupted = true;
+    }
+
+    /// Notes that the call belongs to another attempt, and returns the failure for this one's requests.
+    pub(crate) fn supersede(&self) -> Failure {
+        self.state.lock().verdict.get_or_insert(Verdict::Superseded);
+        taken_over()
     }
 }
 
 impl Fence for CallFence {
     fn check(&self) -> BoxFuture<'_, Result<(), Failure>> {
         Box::pin(async {
-            // A slow read may have spanned a pause. If the next is slow too, the node is only busy.
-            for _ in 0..2 {
-                if self.is_confirmed()? {
-                    return Ok(());
-                }
-                let (since, own) = (Instant::now(), &self.attempt);
-                let record = Box::pin(self.record(since)).await?;
-                let mut state = self.state.lock();
-                if record.is_none_or(|run| (run.node as u64, run.attempt) == (own.node, own.number)) {
-                    state.confirmed = state.confirmed.max(Some(since));
-                } else {
-                    state.verdict.get_or_insert(Verdict::Replaced);
-                }
+            let verdict = self.state.lock().verdict;
+            match verdict {
+                Some(Verdict::Superseded | Verdict::Abandoned) => Err(taken_over()),
+                Some(Verdict::Released) => Ok(()),
+                None if self.attempt.stamp.is_none() => Box::pin(self.confirmation.renew(self)).await,
+                // Only the duration of the read matters.
+                None if (self.is_isolated)() => Box::pin(self.record(Instant::now())).await.map(drop),
+                None => Ok(()),
             }
-            self.is_confirmed().map(drop)
         })
     }
 
     fn mark(self: Arc<Self>) -> BoxFuture<'static, Result<(), Failure>> {
-        Box::pin(async move { self.check().await })
+        Box::pin(async move {
+            self.check().await?;
+            if self.attempt.stamp.is_none() || self.is_marked() {
+                return Ok(());
+            }
+            // A transaction without writes has no effect but its mark.
+            let marking = Box::pin(self.store.run(&self.scope, Op::Commit(Box::default())));
+            fence::scope(self.clone(), marking).await.inspect_err(|failure| self.note_failure(failure))?;
+            self.note_write();
+            Ok(())
+        })
+    }
+
+    fn stamp(&self, env: &str) -> Option<&Stamp> {
+        self.attempt.stamp.as_ref().filter(|_| env == self.scope.env)
+    }
+
+    fn note_write(&self) {
+        self.state.lock().is_marked = true;
+    }
+
+    fn note_failure(&self, failure: &Failure) {
+        if failure.database_kind() == Some(&ErrorKind::Superseded) {
+            self.supersede();
+        } else if failure.retry != Retry::Never
+            || matches!(
+                failure.known_code(),
+                Some(ErrorCode::SysErr | ErrorCode::ServerTimeout | ErrorCode::ResourceInsufficient)
+            )
+        {
+            self.interrupt();
+        }
     }
 }
 

@@ -6,8 +6,8 @@
 //!
 //! # Guarantees
 //! * Functions that are deployed together go live together, on every node, without dropping running calls.
-//! * A call with a client request id runs once while its node is alive; a repeated call returns the first outcome.
-//! * Once another node has taken over such a call, the cluster refuses the requests of its earlier attempt.
+//! * At most one attempt of a call with a client request id has effects, unless its function is `repeatable`. A repeated call returns
+//!   that attempt's outcome, or says that it is unknown.
 //! * A function acts for its caller with a key that expires one minute after the call's time limit. The key of an
 //!   HTTP function has no user, and lasts as long as its process may.
 
@@ -25,12 +25,12 @@ mod deploy;
 mod deployed;
 mod engine;
 mod fences;
-mod first_attempts;
 mod handlers;
 mod held;
 mod hosts;
 mod identity;
 mod in_use;
+mod level5;
 mod logs;
 mod metrics;
 pub mod offline;
@@ -63,6 +63,7 @@ pub use deployed::Deployed;
 pub use engine::EngineOptions;
 pub use held::Held;
 pub use peer_client::PeerFunctions;
+pub use runs::CutOffCall;
 pub use service::{FunctionService, grpc_routes};
 pub use sharing::Alone;
 pub use start::{FunctionDependencies, NodeFunctions};

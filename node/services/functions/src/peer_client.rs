@@ -18,21 +18,18 @@ use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::call::{FunctionAnswer, FunctionCall, Source};
 use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
 use yunbase_net::lanes;
-use yunbase_net::peer_proto::first_attempts_client::FirstAttemptsClient;
-use yunbase_net::peer_proto::first_attempts_server::FirstAttempts;
 use yunbase_net::peer_proto::functions_client::FunctionsClient;
 use yunbase_net::peer_proto::functions_server::Functions;
 use yunbase_net::peer_proto::{
-    AwaitFirstAttemptRequest, AwaitFirstAttemptResponse, PrepareFunctionsRequest, PrepareFunctionsResponse,
-    ReadClockRequest, ReadClockResponse, RunFunctionRequest, RunFunctionResponse, SettleFunctionsRequest,
-    SettleFunctionsResponse,
+    FindAttemptRequest, FindAttemptResponse, PrepareFunctionsRequest, PrepareFunctionsResponse, ReadClockRequest,
+    ReadClockResponse, RunFunctionRequest, RunFunctionResponse, SettleFunctionsRequest, SettleFunctionsResponse,
 };
 use yunbase_net::peers::{EndpointFactory, PeerChannels};
 
 use crate::calls::Calls;
 use crate::cluster_clock::PeerClocks;
 use crate::deploy::Deployer;
-use crate::fences::Attempt;
+use crate::fences::{Attempt, CallFence};
 use crate::record::{FunctionRecord, VersionRecord};
 
 /// Longest that a node may take to connect.
@@ -40,7 +37,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);
 /// A silent node times out after the sum of these, so a vanished machine cannot hold calls. This is longer than for document requests,
 /// because it aborts a function that may have run for minutes.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
-const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a node may take to be ready for new versions: it fetches their packages and starts workers.
 const PREPARE_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a node may take to learn what is live: less than a deploy's caller waits.
@@ -70,6 +67,9 @@ pub(crate) struct Context {
     pub(crate) sender: Option<String>,
     /// Of the calling function, if that has no user. It tells whether a stranger began the chain of calls.
     key_id: Option<String>,
+    /// The fence of `attempt` on the node that forwards the call.
+    #[serde(skip)]
+    fence: Option<Arc<CallFence>>,
 }
 
 impl Context {
@@ -78,7 +78,12 @@ impl Context {
             Caller::Administrator { key_id } if call.depth > 0 => Some(key_id.clone()),
             _ => None,
         };
-        Self { attempt, sender, key_id }
+        Self { attempt, sender, key_id, fence: None }
+    }
+
+    /// Has `fence` learn whether the call was interrupted on the other node.
+    pub(crate) fn reporting_to(self, fence: Option<&Arc<CallFence>>) -> Self {
+        Self { fence: fence.cloned(), ..self }
     }
 }
 
@@ -111,7 +116,7 @@ fn connect(endpoint: tonic::transport::Endpoint) -> Channel {
 pub(crate) struct PeerClient {
     node: u64,
     map: SharedMap,
-    channels: PeerChannels,
+    pub(crate) channels: PeerChannels,
 }
 
 impl PeerClient {
@@ -120,7 +125,7 @@ impl PeerClient {
     }
 
     /// The other nodes, rotated randomly to spread the calls.
-    fn nodes(&self) -> Vec<u64> {
+    pub(crate) fn nodes(&self) -> Vec<u64> {
         let map = self.map.get();
         let others = map.nodes.keys().copied().filter(|node| *node != self.node);
         let mut others: Vec<u64> = others.collect();
@@ -186,9 +191,9 @@ impl PeerClient {
         })
     }
 
-    /// Returns once a peer is silent. It is asked once more, because a mistake would run a call twice, and a node that was itself
+    /// Returns once a peer is silent. It is asked once more, because a mistake would give up a running call, and a node that was itself
     /// paused has not heard from anyone.
-    async fn until_silent(&self, node: u64) {
+    pub(crate) async fn until_silent(&self, node: u64) {
         loop {
             if self.map.fitness().is_silent(node) {
                 let ping = tokio::time::timeout(LAST_PING_TIMEOUT, self.time_of(node)).await;
@@ -224,10 +229,15 @@ impl PeerClient {
                 () = self.until_silent(node), if is_urgent => Err(Status::unavailable("it has stopped responding")),
             };
             match answer {
-                Ok(response) => match ran(response.into_inner()) {
-                    Ran::Answered(outcome) => return Some(outcome),
-                    Ran::Unable(why) => reasons.push(format!("node {node}: {why}")),
-                },
+                Ok(response) => {
+                    if let Some(fence) = context.fence.as_ref().filter(|_| response.get_ref().is_interrupted) {
+                        fence.interrupt();
+                    }
+                    match ran(response.into_inner()) {
+                        Ran::Answered(outcome) => return Some(outcome),
+                        Ran::Unable(why) => reasons.push(format!("node {node}: {why}")),
+                    }
+                }
                 // Nothing has been sent where no connection could be made.
                 Err(status) if is_unsent(&status) => {
                     // Its address may have changed.
@@ -268,35 +278,24 @@ impl PeerClient {
         futures::future::join_all(requests).await
     }
 
-    /// Waits until no reachable peer runs the first attempt of a call. Returns whether all peers were reached.
-    pub(crate) async fn await_first_attempt(&self, key: &str) -> bool {
-        let requests = self.nodes().into_iter().map(|node| async move {
-            tokio::select! {
-                biased;
-                has_answered = self.await_first_attempt_on(node, key) => has_answered,
-                () = self.until_silent(node) => false,
-            }
-        });
-        !futures::future::join_all(requests).await.contains(&false)
-    }
-
-    async fn await_first_attempt_on(&self, node: u64, key: &str) -> bool {
-        // The second try has a new connection, in case the old one broke long ago.
-        for _ in 0..2 {
-            let began = Instant::now();
-            let Ok(mut client) = self.channels.get(node).map(FirstAttemptsClient::new) else {
-                break;
-            };
-            let request = AwaitFirstAttemptRequest { key: key.to_owned() };
-            let Err(status) = client.await_first_attempt(request).await else {
-                return true;
-            };
-            self.channels.forget(node);
-            if is_unsent(&status) || began.elapsed() >= KEEPALIVE_TIMEOUT {
-                break;
+    /// Whether `node` cannot be reached, or says that it does not run the attempt with this token.
+    pub(crate) async fn has_left(&self, node: u64, token: i64) -> bool {
+        let Ok(mut client) = self.client(node) else {
+            return true;
+        };
+        let answer = tokio::select! {
+            biased;
+            answer = client.find_attempt(FindAttemptRequest { token }) => answer,
+            () = self.until_silent(node) => return true,
+        };
+        match answer {
+            Ok(response) => !response.into_inner().is_running,
+            Err(status) => {
+                // The next question gets a new connection, in case this one broke long ago.
+                self.channels.forget(node);
+                is_unsent(&status)
             }
         }
-        false
     }
 
     /// Waits until all reachable peers serve the live versions.
@@ -338,7 +337,7 @@ fn warning(text: String) -> PrepareFunctionsResponse {
 }
 
 /// Whether a call failed to connect, and so was never sent.
-fn is_unsent(status: &Status) -> bool {
+pub(crate) fn is_unsent(status: &Status) -> bool {
     let mut source = std::error::Error::source(status);
     while let Some(error) = source {
         if error.is::<hyper::Error>() {
@@ -466,7 +465,7 @@ fn to_response(ran: Ran) -> RunFunctionResponse {
 /// Serves requests from other nodes.
 #[derive(Clone)]
 pub struct PeerFunctions {
-    calls: Calls,
+    pub(crate) calls: Calls,
     deployer: Deployer,
     clock: Arc<dyn Clock>,
 }
@@ -482,7 +481,8 @@ impl PeerFunctions {
 impl Functions for PeerFunctions {
     async fn run(&self, request: Request<RunFunctionRequest>) -> Result<Response<RunFunctionResponse>, Status> {
         let (call, context) = forwarded(request).map_err(Status::invalid_argument)?;
-        Ok(Response::new(to_response(self.calls.run_forwarded(&call, context).await)))
+        let (ran, is_interrupted) = self.calls.run_forwarded(&call, context).await;
+        Ok(Response::new(RunFunctionResponse { is_interrupted, ..to_response(ran) }))
     }
 
     async fn prepare(
@@ -512,16 +512,13 @@ impl Functions for PeerFunctions {
         let unix_ms = self.clock.now_unix_ms();
         Ok(Response::new(ReadClockResponse { unix_ms }))
     }
-}
 
-#[tonic::async_trait]
-impl FirstAttempts for PeerFunctions {
-    async fn await_first_attempt(
+    async fn find_attempt(
         &self,
-        request: Request<AwaitFirstAttemptRequest>,
-    ) -> Result<Response<AwaitFirstAttemptResponse>, Status> {
-        self.calls.parts().first_attempts.close(&request.get_ref().key).await;
-        Ok(Response::new(AwaitFirstAttemptResponse {}))
+        request: Request<FindAttemptRequest>,
+    ) -> Result<Response<FindAttemptResponse>, Status> {
+        let is_running = self.calls.parts().runs.is_running(request.get_ref().token);
+        Ok(Response::new(FindAttemptResponse { is_running }))
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use yunbase_base::functions::call::Source;
+use yunbase_base::functions::limits::RETRIES;
 use yunbase_files::record::Content;
 use yunbase_workers::LogLine;
 
@@ -91,6 +92,16 @@ pub struct ChangeTrigger {
     pub filter: String,
     /// Retries after a failure.
     pub retries: i64,
+    /// Whether `retries` was given although it equals the default. Any other number must have been given.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub states_default_retries: bool,
+}
+
+impl ChangeTrigger {
+    /// The number of retries, if its author has given one.
+    pub(crate) fn stated_retries(&self) -> Option<i64> {
+        (self.states_default_retries || self.retries != i64::from(RETRIES)).then_some(self.retries)
+    }
 }
 
 /// The settings of a version.
@@ -118,6 +129,9 @@ pub struct VersionConfig {
     /// Hosts that it may reach; empty = all that the nodes' policy allows.
     #[serde(default)]
     pub allowed_hosts: Vec<String>,
+    /// Whether a call may run again after an attempt that has had an effect.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub repeatable: bool,
 }
 
 impl VersionConfig {
@@ -233,7 +247,8 @@ impl LogRecord {
     }
 }
 
-/// An idempotent call: it runs once per request id, and its result is kept for a while.
+/// An idempotent call: one attempt per request id has effects, and its result is kept for a while. The database itself creates and marks
+/// these records; see [`yunbase_docdb_core::fence`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RunRecord {
     /// `{caller}/{function}/{request id}`.
@@ -245,10 +260,22 @@ pub struct RunRecord {
     pub node: i64,
     /// Starts at 1; grows if a node dies mid-call.
     pub attempt: i64,
-    /// Changes with each renewal while the call runs, and is 0 when the call is free. A node that sees the same value for
-    /// a whole lease period can take over the call. The value is the lease's expiry by its node's clock, in milliseconds
-    /// since 1970; no other node relies on that time.
+    /// Changes with each renewal while the call runs, and is 0 when nobody runs it. A node that sees the same value for
+    /// a whole lease period can take over the call. The value is the lease's expiry, in milliseconds since 1970. An attempt without a
+    /// claim renews nothing, and has a lease for its whole time limit.
     pub lease_ms: i64,
+    /// Names the only attempt that may write.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token: Option<i64>,
+    /// The mark of a call that has had an effect: its operation in the history, or empty if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effect: Option<String>,
+    /// Whether it has a mark and no outcome.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unfinished: bool,
+    /// Whether it has timed out, crashed or met an error of the cluster.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub interrupted: bool,
     /// `None` while the call runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outcome: Option<RunOutcome>,

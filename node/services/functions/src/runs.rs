@@ -1,39 +1,45 @@
-//! Idempotent calls. The first request claims the request id in a document and runs the function; all other requests with
-//! that id receive its outcome.
+//! The records of idempotent calls. One attempt runs the function, and all other requests with its request id receive the outcome.
 //!
-//! The claim is a lease that its node renews while the call runs. A concurrent request watches the lease and takes over
-//! the call if it is not renewed for one lease period. In that case the node has died, and the function runs a second
-//! time because its progress is unknown. While its node is alive the function runs once, regardless of the origin and
-//! number of requests.
+//! An attempt owns a call through a claim or, if it is the first of a numbered call, through its first write. A claim is a lease that its
+//! node renews. A waiting request takes over a call whose lease has gone unrenewed for one period, which it measures itself. A user is
+//! waiting for a numbered call, so its claim is renewed more often, and taken over after 2 seconds if its node is also silent.
 //!
-//! The waiting node measures that period itself, so clock differences do not matter. The period starts at the first read
-//! and restarts with each later renewal. A call whose node died is taken over about 10 to 14 seconds after it is retried,
-//! long before the due time of a timer counts as missed. A user is waiting for a numbered call, so its claim is renewed more often,
-//! and taken over after 2 seconds if its node is also silent.
+//! A record that the database has [marked](yunbase_docdb_core::fence) is never taken over, unless its function is `repeatable`. Once its
+//! attempt is gone, the call counts as cut off. That verdict stops nothing: an attempt that was only paused can still store its outcome.
+
+mod cut_off;
+mod tokens;
 
 use std::future::Future;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use bson::doc;
-use serde::Serialize;
+use bson::{Document, doc};
+use futures::future::BoxFuture;
+use moka::policy::EvictionPolicy;
+use moka::sync::Cache;
 use tokio::time::{Instant, timeout};
 use yunbase_base::admission::Admission;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::functions::call::{Arrival, FunctionAnswer, FunctionCall, Source};
+use yunbase_base::functions::call::{Arrival, Effect, FunctionAnswer, FunctionCall, Source};
 use yunbase_base::functions::limits::LEASE;
-use yunbase_base::functions::results::{DISCARDED, KeyKind, SMALL_BYTES_MAX};
+use yunbase_base::functions::results::{DISCARDED, EXPLICIT_BYTES, KeyKind, SMALL_BYTES_MAX};
 use yunbase_base::mutant;
-use yunbase_base::system_store::{Scope, SystemStore};
+use yunbase_base::system_store::{Scope, SystemStore, raw};
 
+pub use self::cut_off::CutOffCall;
+pub(crate) use self::tokens::Token;
+use self::tokens::Tokens;
 use crate::record::{RUNS, RunOutcome, RunRecord};
 
 /// Initial polling interval for a call that runs elsewhere; it doubles.
 const WAIT_MIN: Duration = Duration::from_millis(25);
 /// The longest such pause, and therefore the longest extra delay before the outcome is returned.
 const WAIT_MAX: Duration = Duration::from_millis(500);
+/// About 3 MiB.
+const KEPT_MAX: u64 = 20_000;
 
 /// The lease of a call that nobody runs, and of a numbered call that has ended.
 const FREE: i64 = 0;
@@ -41,12 +47,29 @@ const FREE: i64 = 0;
 /// The number of a first attempt that runs without a claim. The claims of numbered calls begin after it.
 pub(crate) const UNCLAIMED: i64 = 1;
 
+/// Whether another node is silent, or says that it does not run the attempt with a token.
+type HasLeft = Box<dyn Fn(u64, i64) -> BoxFuture<'static, bool> + Send + Sync>;
+
 /// The claim under which a call runs.
-#[derive(Clone, Copy)]
 pub(crate) struct Claimed {
     pub(crate) attempt: i64,
+    pub(crate) token: Arc<Token>,
     /// Whether it replaces the claim of an attempt that may still be running.
     pub(crate) is_takeover: bool,
+}
+
+/// How a call may be repeated.
+#[derive(Clone, Copy)]
+pub(crate) struct Terms {
+    pub(crate) kind: KeyKind,
+    /// Whether its function may run again after an effect.
+    pub(crate) is_repeatable: bool,
+}
+
+impl From<KeyKind> for Terms {
+    fn from(kind: KeyKind) -> Self {
+        Self { kind, is_repeatable: false }
+    }
 }
 
 /// Claims calls.
@@ -56,25 +79,21 @@ pub(crate) struct Runs {
     node: i64,
     lease: Duration,
     is_silent: Box<dyn Fn(u64) -> bool + Send + Sync>,
+    has_left: HasLeft,
+    tokens: Tokens,
+    /// The first attempts whose outcomes this node has recently stored.
+    kept: Cache<blake3::Hash, ()>,
     admission: OnceLock<Arc<dyn Admission>>,
-}
-
-/// The record of a call that has ended.
-#[derive(Serialize)]
-struct Ended {
-    #[serde(flatten)]
-    record: RunRecord,
-    /// See [`yunbase_base::functions::results::EXPLICIT_BYTES`].
-    #[serde(skip_serializing_if = "Option::is_none")]
-    explicit_bytes: Option<i64>,
 }
 
 /// The result of a claim attempt.
 enum Claim {
-    /// This node must run it.
-    Own(RunRecord),
+    /// This node must run it, as the attempt of this number.
+    Own(i64),
     /// It has ended.
     Ended(RunOutcome),
+    /// Its attempt has had an effect, and is gone.
+    CutOff,
     /// Somebody runs it.
     Elsewhere,
 }
@@ -109,6 +128,10 @@ pub(crate) fn key_kind(arrival: &Arrival) -> KeyKind {
     }
 }
 
+fn kept_key(env: &str, id: &str) -> blake3::Hash {
+    blake3::Hasher::new().update(env.as_bytes()).update(b"/").update(id.as_bytes()).finalize()
+}
+
 impl Runs {
     pub(crate) fn new(store: SystemStore, clock: Arc<dyn Clock>, node: u64) -> Self {
         Self {
@@ -117,6 +140,9 @@ impl Runs {
             node: i64::try_from(node).unwrap_or(i64::MAX),
             lease: LEASE,
             is_silent: Box::new(|_| false),
+            has_left: Box::new(|_, _| Box::pin(std::future::ready(false))),
+            tokens: Tokens::default(),
+            kept: Cache::builder().max_capacity(KEPT_MAX).eviction_policy(EvictionPolicy::lru()).build(),
             admission: OnceLock::new(),
         }
     }
@@ -124,6 +150,11 @@ impl Runs {
     /// Takes over numbered calls sooner from nodes for which `is_silent` holds.
     pub(crate) fn with_silence(self, is_silent: impl Fn(u64) -> bool + Send + Sync + 'static) -> Self {
         Self { is_silent: Box::new(is_silent), ..self }
+    }
+
+    /// Asks `has_left` about the marked attempts of other nodes, instead of waiting for their time limits.
+    pub(crate) fn with_peers(self, has_left: HasLeft) -> Self {
+        Self { has_left, ..self }
     }
 
     fn renewal_interval(&self, kind: KeyKind) -> Duration {
@@ -138,25 +169,42 @@ impl Runs {
         self.admission.get_or_init(|| admission);
     }
 
+    /// Begins an attempt. It counts as running until its token is dropped.
+    pub(crate) fn begin(&self) -> Token {
+        self.tokens.issue()
+    }
+
+    /// Whether this node runs the attempt with this token, or is storing its outcome.
+    pub(crate) fn is_running(&self, token: i64) -> bool {
+        self.tokens.is_held(token)
+    }
+
+    /// Whether this node remembers, without a read, that the first attempt of the call with this id has stored an outcome.
+    pub(crate) fn has_kept(&self, env: &str, id: &str) -> bool {
+        self.kept.contains_key(&kept_key(env, id))
+    }
+
     /// The outcome of `call`; invokes `run` unless it has already run.
     pub(crate) async fn once<F>(
         &self,
         scope: &Scope,
         call: &FunctionCall,
-        kind: KeyKind,
+        terms: impl Into<Terms>,
         run: impl FnOnce(Claimed) -> F + Send,
     ) -> Result<FunctionAnswer, Failure>
     where
         F: Future<Output = Result<FunctionAnswer, Failure>> + Send,
     {
+        let (terms, token) = (terms.into(), Arc::new(self.begin()));
         let (mut seen, mut wait) = (None, WAIT_MIN);
         loop {
-            match self.claim(scope, call, kind, &mut seen).await? {
-                Claim::Own(record) => {
-                    let running = run(Claimed { attempt: record.attempt, is_takeover: seen.is_some() });
-                    return self.run(scope, call, kind, record, running).await;
+            match self.claim(scope, call, terms, &token, &mut seen).await? {
+                Claim::Own(attempt) => {
+                    let running = run(Claimed { attempt, token: token.clone(), is_takeover: seen.is_some() });
+                    return self.run(scope, call, terms.kind, (attempt, &token), running).await;
                 }
                 Claim::Ended(outcome) => return to_result(outcome),
+                Claim::CutOff => return Err(outcome_unknown()),
                 Claim::Elsewhere if Instant::now() + wait < call.deadline.into() => {
                     tokio::time::sleep(wait).await;
                     wait = (wait * 2).min(WAIT_MAX);
@@ -180,52 +228,84 @@ impl Runs {
         Ok(found.and_then(|found| found.record.outcome).map(to_result))
     }
 
-    /// Stores the outcome of a call that ran without a claim. It does not replace the record of another attempt.
+    /// Stores the outcome of an attempt that ran without a claim; `false` if the call belongs to another attempt.
     pub(crate) async fn keep(
         &self,
         scope: &Scope,
         call: &FunctionCall,
+        (token, is_marked): (&Token, bool),
         outcome: &Result<FunctionAnswer, Failure>,
-    ) -> Result<(), Failure> {
-        let ended = self.ended(call, KeyKind::Numbered, UNCLAIMED, outcome).await;
-        if ended.record.outcome.is_some() {
-            self.store.insert(scope, RUNS, &ended).await?;
-        }
-        Ok(())
+    ) -> Result<bool, Failure> {
+        let Some(outcome) = stored(call, outcome) else {
+            return Ok(true);
+        };
+        let id = id_of(call);
+        let ended = self.ended(call, KeyKind::Numbered, token, &outcome).await?;
+        let change = (raw(&self.owned(&id, UNCLAIMED, token))?, raw(&ended)?);
+        let is_kept = self.store.change(scope, RUNS, change, !is_marked).await?;
+        self.kept.insert(kept_key(&call.env, &id), ());
+        Ok(is_kept)
     }
 
-    /// The final record of an attempt. It has a large result only if the quotas admit it.
+    /// What the call has left behind. If that is nothing, none of its attempts can have an effect from now on.
+    pub(crate) async fn retire(&self, scope: &Scope, call: &FunctionCall) -> Result<Effect, Failure> {
+        let id = id_of(call);
+        loop {
+            let Some(found) = self.store.get::<RunRecord>(scope, RUNS, &id).await? else {
+                return Ok(Effect::None);
+            };
+            match &found.record {
+                RunRecord { effect: Some(_), outcome: Some(_), interrupted: false, .. } => return Ok(Effect::Finished),
+                RunRecord { effect: Some(_), .. } => return Ok(Effect::Interrupted),
+                RunRecord { token: None, outcome: Some(_), .. } => return Ok(Effect::None),
+                _ => {}
+            }
+            let given_up = || RunOutcome::Failed {
+                code: ErrorCode::FunctionConflict.as_str().to_owned(),
+                message: "the call was given up before it had any effect".to_owned(),
+            };
+            let mut update = doc! { "$unset": { "token": 1 } };
+            if found.record.outcome.is_none() {
+                update.insert("$set", doc! { "outcome": document(&given_up())? });
+            }
+            let change = (raw(&as_found(&found.record))?, raw(&update)?);
+            if self.store.change(scope, RUNS, change, false).await? {
+                return Ok(Effect::None);
+            }
+        }
+    }
+
+    /// The update that stores an outcome. It has a large result only if the quotas admit it.
     async fn ended(
         &self,
         call: &FunctionCall,
         kind: KeyKind,
-        attempt: i64,
-        outcome: &Result<FunctionAnswer, Failure>,
-    ) -> Ended {
-        let mut record = self.record(&id_of(call), attempt);
-        record.outcome = stored(call, outcome);
-        if kind == KeyKind::Numbered || record.outcome.is_none() {
-            record.lease_ms = FREE;
+        token: &Token,
+        outcome: &RunOutcome,
+    ) -> Result<Document, Failure> {
+        let mut fields = self.renewal();
+        fields.insert("outcome", document(outcome)?);
+        if kind == KeyKind::Numbered {
+            fields.insert("lease_ms", FREE);
         }
-        let bytes = match &record.outcome {
-            Some(RunOutcome::Returned { result, .. }) => result.len(),
-            Some(RunOutcome::Failed { message, .. }) => message.len(),
-            None => 0,
+        if token.is_interrupted() {
+            fields.insert("interrupted", true);
+        }
+        let bytes = match outcome {
+            RunOutcome::Returned { result, .. } => result.len(),
+            RunOutcome::Failed { message, .. } => message.len(),
         };
-        let mut explicit_bytes = None;
         if bytes > SMALL_BYTES_MAX && call.caller != Caller::System {
             if let Some(admission) = self.admission.get()
                 && !admission.admit_result(call, kind, bytes as u64).await
             {
-                record.outcome = Some(RunOutcome::Failed {
-                    code: ErrorCode::FunctionConflict.as_str().to_owned(),
-                    message: DISCARDED.to_owned(),
-                });
+                let code = ErrorCode::FunctionConflict.as_str().to_owned();
+                fields.insert("outcome", document(&RunOutcome::Failed { code, message: DISCARDED.to_owned() })?);
             } else if kind == KeyKind::Explicit {
-                explicit_bytes = Some(bytes as i64);
+                fields.insert(EXPLICIT_BYTES, bytes as i64);
             }
         }
-        Ended { record, explicit_bytes }
+        Ok(doc! { "$set": fields, "$unset": { "unfinished": 1 } })
     }
 
     /// Claims the call if it is free. A request that only waits for the outcome writes nothing.
@@ -233,42 +313,53 @@ impl Runs {
         &self,
         scope: &Scope,
         call: &FunctionCall,
-        kind: KeyKind,
+        Terms { kind, is_repeatable }: Terms,
+        token: &Token,
         seen: &mut Option<Seen>,
     ) -> Result<Claim, Failure> {
         let id = id_of(call);
         let id = id.as_str();
         let found = self.store.get::<RunRecord>(scope, RUNS, id).await?;
         let found = found.map(|found| found.record);
-        let is_new = found.as_ref().is_none_or(|run| run.outcome.is_none() && run.lease_ms == FREE);
-        if is_new
+        let is_free = |run: &RunRecord| run.outcome.is_none() && run.effect.is_none() && run.lease_ms == FREE;
+        if found.as_ref().is_none_or(is_free)
             && kind == KeyKind::Explicit
             && let Some(admission) = self.admission.get()
         {
             admission.admit_key(call).await?;
         }
         let Some(found) = found else {
-            let own = match kind {
-                KeyKind::Numbered => self.record(id, UNCLAIMED + 1),
-                KeyKind::Explicit => self.record(id, 1),
+            let attempt = match kind {
+                KeyKind::Numbered => UNCLAIMED + 1,
+                KeyKind::Explicit => 1,
             };
-            return Ok(match self.store.insert(scope, RUNS, &own).await? {
-                true => Claim::Own(own),
+            return Ok(match self.store.insert(scope, RUNS, &self.record(id, attempt, token)).await? {
+                true => Claim::Own(attempt),
                 false => Claim::Elsewhere,
             });
         };
         if let Some(outcome) = found.outcome {
             return Ok(Claim::Ended(outcome));
         }
-        if found.lease_ms != FREE && !self.is_abandoned(&found, kind, seen) {
+        let is_gone = match &found.effect {
+            _ if found.lease_ms == FREE => true,
+            None => self.is_abandoned(&found, kind, seen),
+            Some(_) => self.is_cut_off(&found, seen).await,
+        };
+        if !is_gone {
             return Ok(Claim::Elsewhere);
         }
-        let own = self.record(id, found.attempt + 1);
-        // A concurrent renewal makes this compare-and-set fail.
-        let as_found = doc! { "_id": id, "attempt": found.attempt, "lease_ms": found.lease_ms };
-        let taken = self.store.replace(scope, RUNS, id, as_found, &own, false);
-        Ok(match taken.await? {
-            true => Claim::Own(own),
+        if found.effect.is_some() && !is_repeatable {
+            // Lists the call at once. It fails if the attempt has meanwhile stored its outcome.
+            let change = (raw(&as_found(&found))?, raw(&doc! { "$set": { "lease_ms": FREE } })?);
+            let is_settled = found.lease_ms == FREE || self.store.change(scope, RUNS, change, false).await?;
+            return Ok(if is_settled { Claim::CutOff } else { Claim::Elsewhere });
+        }
+        let attempt = found.attempt + 1;
+        let own =
+            RunRecord { effect: found.effect.clone(), unfinished: found.unfinished, ..self.record(id, attempt, token) };
+        Ok(match self.store.replace(scope, RUNS, id, as_found(&found), &own, false).await? {
+            true => Claim::Own(attempt),
             false => Claim::Elsewhere,
         })
     }
@@ -291,17 +382,50 @@ impl Runs {
         }
     }
 
-    fn record(&self, id: &str, attempt: i64) -> RunRecord {
+    /// Whether the attempt that has marked a record is gone. A mistake repeats no effect, so the clock may take part.
+    async fn is_cut_off(&self, found: &RunRecord, seen: &mut Option<Seen>) -> bool {
+        let Some(token) = found.token else {
+            return true;
+        };
+        if found.node == self.node {
+            return !self.is_running(token);
+        }
+        let has_expired =
+            self.is_abandoned(found, KeyKind::Explicit, seen) && self.clock.now_unix_ms() > found.lease_ms;
+        has_expired || (self.has_left)(found.node as u64, token).await
+    }
+
+    /// The present time, and the end of a lease that begins now.
+    fn lease(&self) -> (bson::DateTime, i64) {
         let now_ms = self.clock.now_unix_ms();
         let lease_ms = i64::try_from(self.lease.as_millis()).unwrap_or(i64::MAX);
+        (bson::DateTime::from_millis(now_ms), now_ms.saturating_add(lease_ms))
+    }
+
+    fn renewal(&self) -> Document {
+        let (at, lease_ms) = self.lease();
+        doc! { "at": at, "lease_ms": lease_ms }
+    }
+
+    fn record(&self, id: &str, attempt: i64, token: &Token) -> RunRecord {
+        let (at, lease_ms) = self.lease();
         RunRecord {
             id: id.to_owned(),
-            at: bson::DateTime::from_millis(now_ms),
+            at,
             node: self.node,
             attempt,
-            lease_ms: now_ms.saturating_add(lease_ms),
+            lease_ms,
+            token: Some(token.value),
+            effect: None,
+            unfinished: false,
+            interrupted: false,
             outcome: None,
         }
+    }
+
+    /// Matches the record of a call while it belongs to an attempt of this node.
+    fn owned(&self, id: &str, attempt: i64, token: &Token) -> Document {
+        doc! { "_id": id, "node": self.node, "attempt": attempt, "token": token.value }
     }
 
     async fn run(
@@ -309,10 +433,11 @@ impl Runs {
         scope: &Scope,
         call: &FunctionCall,
         kind: KeyKind,
-        claimed: RunRecord,
+        (attempt, token): (i64, &Token),
         running: impl Future<Output = Result<FunctionAnswer, Failure>> + Send,
     ) -> Result<FunctionAnswer, Failure> {
-        // The call goes on during a renewal, but its outcome is stored only afterwards, or the renewal could replace it.
+        let owned = self.owned(&id_of(call), attempt, token);
+        // The call goes on during a renewal, but its outcome is stored only afterwards, or the renewal could replace its lease.
         let (finished, mut has_finished) = tokio::sync::oneshot::channel::<()>();
         let running = async {
             let outcome = running.await;
@@ -321,8 +446,7 @@ impl Runs {
         };
         let renewals = async {
             while timeout(self.renewal_interval(kind), &mut has_finished).await.is_err() {
-                let renewed = self.record(&claimed.id, claimed.attempt);
-                match self.put(scope, &claimed, &renewed).await {
+                match self.update(scope, &owned, doc! { "$set": self.renewal() }).await {
                     Ok(true) => {}
                     Ok(false) => return Err(taken_over()),
                     // The lease remains valid for a while; the next renewal may succeed.
@@ -336,11 +460,17 @@ impl Runs {
         let (outcome, ()) = tokio::try_join!(Box::pin(running), renewals)?;
         let outcome = match outcome {
             // First attempt only, so the call runs twice, not forever.
-            Ok(_) if mutant::has("forget-outcome") && claimed.attempt == 1 => Err(taken_over()),
+            Ok(_) if mutant::has("forget-outcome") && attempt == 1 => {
+                self.update(scope, &owned, doc! { "$unset": { "effect": 1 } }).await?;
+                Err(taken_over())
+            }
             outcome => outcome,
         };
-        let ended = self.ended(call, kind, claimed.attempt, &outcome).await;
-        match self.put(scope, &claimed, &ended).await {
+        let ended = match stored(call, &outcome) {
+            Some(stored) => self.ended(call, kind, token, &stored).await?,
+            None => doc! { "$set": { "lease_ms": FREE } },
+        };
+        match self.update(scope, &owned, ended).await {
             Ok(true) => outcome,
             Ok(false) => Err(taken_over()),
             Err(failure) => {
@@ -350,11 +480,27 @@ impl Runs {
         }
     }
 
-    /// Replaces this node's claim with `record`; `false` if the claim was lost.
-    async fn put(&self, scope: &Scope, claimed: &RunRecord, record: &(impl Serialize + Sync)) -> Result<bool, Failure> {
-        let own = doc! { "_id": &claimed.id, "attempt": claimed.attempt, "node": self.node };
-        self.store.replace(scope, RUNS, &claimed.id, own, record, false).await
+    /// Changes this node's claim; `false` if the claim was lost. Replacing it would remove the mark.
+    async fn update(&self, scope: &Scope, owned: &Document, update: Document) -> Result<bool, Failure> {
+        self.store.change(scope, RUNS, (raw(owned)?, raw(&update)?), false).await
     }
+}
+
+/// Matches a record unless it has since been renewed, marked, ended or taken over.
+fn as_found(found: &RunRecord) -> Document {
+    doc! {
+        "_id": &found.id,
+        "attempt": found.attempt,
+        "lease_ms": found.lease_ms,
+        "effect": { "$exists": found.effect.is_some() },
+        "outcome": { "$exists": found.outcome.is_some() },
+    }
+}
+
+fn document(outcome: &RunOutcome) -> Result<Document, Failure> {
+    bson::serialize_to_document(outcome).map_err(|error| {
+        Failure::new(ErrorCode::SysErr, format!("failed to encode the outcome of a call: {error}"), Retry::SameSequence)
+    })
 }
 
 /// `None` if the call did not run, or was interrupted: the next request runs it.
@@ -387,204 +533,12 @@ pub(crate) fn taken_over() -> Failure {
     Failure::new(ErrorCode::FunctionStatusAbnormal, message, Retry::SameSequence)
 }
 
-#[cfg(test)]
-pub(crate) mod tests {
-    use std::sync::atomic::{AtomicU32, Ordering};
-
-    use yunbase_base::call::{Call, CallFuture, EndUser, Execute, LoginType};
-    use yunbase_base::clock::SystemClock;
-    use yunbase_base::functions::results::KeyKind::Explicit;
-    use yunbase_base::testing::{ENV, Fixture};
-
-    use super::*;
-    use crate::store;
-
-    /// A database that counts what is written.
-    struct Counted {
-        bed: Arc<Fixture>,
-        writes: AtomicU32,
-    }
-
-    impl Execute for Counted {
-        fn execute(&self, call: Call) -> CallFuture {
-            let is_write = !call.op.is_read();
-            self.writes.fetch_add(is_write.into(), Ordering::SeqCst);
-            self.bed.execute(call)
-        }
-    }
-
-    /// A wall clock that follows the paused one, and shows this time at that instant.
-    struct Virtual(i64, Instant);
-
-    impl Clock for Virtual {
-        fn now_unix_ms(&self) -> i64 {
-            self.0 + self.1.elapsed().as_millis() as i64
-        }
-    }
-
-    fn runs(bed: &Arc<impl Execute>, node: u64, lease: Duration) -> Runs {
-        let store = store::open(bed.clone(), Duration::from_secs(5));
-        Runs { lease, ..Runs::new(store, Arc::new(SystemClock), node) }
-    }
-
-    pub(crate) fn scope() -> Scope {
-        Scope { env: ENV.into(), request_id: "test".into() }
-    }
-
-    pub(crate) fn call(request_id: &str) -> FunctionCall {
-        FunctionCall {
-            env: ENV.into(),
-            function: "pay".into(),
-            qualifier: None,
-            event: "{}".into(),
-            source: Source::Call,
-            caller: Caller::System,
-            depth: 0,
-            address: None,
-            request_id: request_id.into(),
-            once: true,
-            deadline: Instant::now().into_std() + Duration::from_secs(5),
-        }
-    }
-
-    pub(crate) fn answer(text: &str) -> FunctionAnswer {
-        FunctionAnswer { result: text.to_owned().into(), version: 1 }
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn many_who_ask_at_once_get_the_outcome_of_one_run() {
-        let bed = Fixture::new();
-        let count = AtomicU32::new(0);
-        let request = (1..=6).map(|node| {
-            let (runs, count) = (runs(&bed, node, LEASE), &count);
-            async move {
-                let run = |_| async {
-                    tokio::time::sleep(Duration::from_millis(30)).await;
-                    let number = count.fetch_add(1, Ordering::SeqCst);
-                    Ok(answer(&number.to_string()))
-                };
-                runs.once(&scope(), &call("r1"), Explicit, run).await
-            }
-        });
-        for outcome in futures::future::join_all(request).await {
-            assert_eq!(outcome, Ok(answer("0")));
-        }
-        let failed = |_| async { Err(Failure::new("FAILED", "no", Retry::Never)) };
-        let never = |_| async { panic!("it has ended") };
-        let runs = runs(&bed, 1, LEASE);
-        for _ in 0..2 {
-            let outcome = runs.once(&scope(), &call("r2"), Explicit, failed).await;
-            assert_eq!(outcome.map_err(|failure| failure.code), Err("FAILED".into()));
-        }
-        let outcome = runs.once(&scope(), &call("r1"), Explicit, never).await;
-        assert_eq!(outcome, Ok(answer("0")));
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_request_id_is_its_callers_own() {
-        let bed = Fixture::new();
-        let runs = runs(&bed, 1, LEASE);
-        let user = |uid: &str| {
-            Caller::User(Arc::new(EndUser {
-                uid: uid.into(),
-                openid: "o".into(),
-                login_type: LoginType::Username,
-                session: "s".into(),
-            }))
-        };
-        let administrator = |key_id: &str| Caller::Administrator { key_id: key_id.into() };
-        let callers = [
-            (user("a"), "r"),
-            (user("b"), "r"),
-            (user("a/pay/r"), "r"),
-            (user("a"), "r/pay/r"),
-            (user("system"), "r"),
-            (administrator("k1"), "r"),
-            (Caller::System, "r"),
-        ];
-        let request = |caller: &Caller, request_id: &str| FunctionCall { caller: caller.clone(), ..call(request_id) };
-        for (number, (caller, request_id)) in callers.iter().enumerate() {
-            let own = answer(&number.to_string());
-            let run = |_| std::future::ready(Ok(own.clone()));
-            let request = request(caller, request_id);
-            let outcome = runs.once(&scope(), &request, Explicit, run).await;
-            assert_eq!(outcome, Ok(own), "{caller:?}");
-        }
-        // A retrying function has a new key.
-        let never = |_| async { panic!("it has ended") };
-        let again = request(&administrator("k2"), "r");
-        let outcome = runs.once(&scope(), &again, Explicit, never).await;
-        assert_eq!(outcome, Ok(answer("5")));
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_call_whose_node_died_is_taken_over_and_one_that_did_not_start_is_free() {
-        let bed = Fixture::new();
-        let lease = Duration::from_millis(150);
-        let dead = runs(&bed, 1, lease);
-        let first = call("r1");
-        let claimed = dead.claim(&scope(), &first, Explicit, &mut None).await.expect("asked");
-        let Claim::Own(claimed) = claimed else {
-            panic!("nobody else asks");
-        };
-        let next = runs(&bed, 2, lease);
-        let run = |_| async { Ok(answer("second")) };
-        let outcome = next.once(&scope(), &call("r1"), Explicit, run).await;
-        assert_eq!(outcome, Ok(answer("second")));
-        // The node was only slow; its late result is discarded.
-        let late = std::future::ready(Ok(answer("first")));
-        let late = dead.run(&scope(), &first, Explicit, claimed, late).await;
-        assert_eq!(late.map_err(|failure| failure.retry), Err(Retry::SameSequence));
-
-        let full = |_| async { Err(Failure::new("FULL", "no worker", Retry::Safe)) };
-        let refused = next.once(&scope(), &call("r2"), Explicit, full).await;
-        assert!(refused.is_err());
-        let began = Instant::now();
-        let outcome = dead.once(&scope(), &call("r2"), Explicit, run).await;
-        assert_eq!(outcome, Ok(answer("second")));
-        assert!(began.elapsed() < lease, "without waiting for the lease");
-    }
-
-    #[test]
-    fn only_a_numbered_call_of_a_silent_node_is_taken_over_before_its_lease_ends() {
-        let runs = runs(&Fixture::new(), 1, LEASE).with_silence(|node| node == 2);
-        for (node, kind, unrenewed_s, expected) in [
-            (2, KeyKind::Numbered, 2, true),
-            (2, KeyKind::Numbered, 0, false),
-            (3, KeyKind::Numbered, 7, false),
-            (2, Explicit, 7, false),
-        ] {
-            let found = RunRecord { node, ..runs.record("r", 2) };
-            let mut seen = Some(Seen {
-                attempt: found.attempt,
-                lease_ms: found.lease_ms,
-                since: Instant::now() - Duration::from_secs(unrenewed_s),
-            });
-            assert_eq!(runs.is_abandoned(&found, kind, &mut seen), expected);
-        }
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_long_call_keeps_its_claim_whatever_clocks_say_and_who_waits_writes_nothing() {
-        let bed = Fixture::new();
-        let lease = Duration::from_millis(300);
-        let watched = Arc::new(Counted { bed: bed.clone(), writes: AtomicU32::new(0) });
-        let (mut first, mut second) = (runs(&bed, 1, lease), runs(&watched, 2, lease));
-        let now_ms = SystemClock.now_unix_ms();
-        first.clock = Arc::new(Virtual(now_ms, Instant::now()));
-        second.clock = Arc::new(Virtual(now_ms + 3_600_000, Instant::now()));
-        let long = |_| async {
-            tokio::time::sleep(Duration::from_millis(900)).await;
-            Ok(answer("long"))
-        };
-        let never = |_| async { panic!("somebody runs it") };
-        let later = async {
-            tokio::time::sleep(Duration::from_millis(50)).await;
-            second.once(&scope(), &call("r1"), Explicit, never).await
-        };
-        let (scope, call) = (scope(), call("r1"));
-        let (first, second) = tokio::join!(first.once(&scope, &call, Explicit, long), later);
-        assert_eq!((first, second), (Ok(answer("long")), Ok(answer("long"))));
-        assert_eq!(watched.writes.load(Ordering::SeqCst), 0);
-    }
+fn outcome_unknown() -> Failure {
+    let message = "the outcome is unknown: the call was cut off after it had had an effect, and is not run again; check what it has done";
+    Failure::new(ErrorCode::OutcomeUnknown, message, Retry::Never)
 }
+
+#[cfg(test)]
+mod marks_test;
+#[cfg(test)]
+pub(crate) mod tests;

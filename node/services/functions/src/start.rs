@@ -40,17 +40,17 @@ use crate::deploy::{self, Deployer, Live, WarmUp};
 use crate::deployed::{Deployed, describe};
 use crate::engine::{Engine, EngineOptions};
 use crate::fences::{Fences, isolation_of};
-use crate::first_attempts::FirstAttempts;
 use crate::hosts::{self, Hosts};
 use crate::identity::Identities;
 use crate::in_use::InUse;
+use crate::level5::Level5;
 use crate::logs::CallLog;
 use crate::metrics::CallMetrics;
 use crate::packages::Packages;
 use crate::peer_client::PeerClient;
 use crate::permissions::Permissions;
 use crate::registry::Registry;
-use crate::runs::Runs;
+use crate::runs::{CutOffCall, Runs};
 use crate::secrets::Secrets;
 use crate::sharing::{Alone, Sharing};
 use crate::{FunctionService, PeerFunctions, TimerAhead, changes, retention, store, timers};
@@ -166,6 +166,13 @@ impl NodeFunctions {
             let map = map.clone();
             move |peer| peer != node && map.fitness().is_silent(peer)
         };
+        let has_left = {
+            let others = others.clone();
+            move |peer, token| -> BoxFuture<'static, bool> {
+                let others = others.clone();
+                Box::pin(async move { others.has_left(peer, token).await })
+            }
+        };
         let cluster_clock = ClusterClock::new(Arc::new(Earliest(steps.clone())), others.clone());
         let reader = execute.clone();
         let position = Arc::new(move |env: String| -> BoxFuture<'static, _> {
@@ -203,10 +210,10 @@ impl NodeFunctions {
             sharing,
             in_use,
             identities: Identities::new(keys.clone(), permissions, Some(auth), Arc::new(Latest(steps))),
-            runs: Runs::new(store.clone(), clock.clone(), node).with_silence(is_silent),
+            runs: Runs::new(store.clone(), clock.clone(), node).with_silence(is_silent).with_peers(Box::new(has_left)),
             fences: Fences::new(store.clone(), isolation_of(node, map.clone())),
             drain: Arc::default(),
-            first_attempts: FirstAttempts::default(),
+            level5: Level5::default(),
             map: map.clone(),
             log: log.clone(),
             refusals: calls::Refusals::default(),
@@ -358,6 +365,11 @@ impl NodeFunctions {
         timers::ahead(&self.calls.parts().registry, scope, now_ms).await
     }
 
+    /// The calls of an environment that were cut off after an effect in the last day, newest first.
+    pub fn cut_off_calls<'a>(&'a self, scope: &'a Scope) -> BoxFuture<'a, Result<Vec<CutOffCall>, Failure>> {
+        Box::pin(self.calls.parts().runs.cut_off(scope))
+    }
+
     /// The gRPC service.
     pub fn service(&self, door: Authenticator) -> FunctionService {
         FunctionService::new(self.calls.clone(), self.deployer.clone(), door)
@@ -379,7 +391,7 @@ impl NodeFunctions {
         metrics.register(page, &self.engine.facts());
     }
 
-    /// Makes `inside` refuse the requests of calls that another node has taken over.
+    /// Makes `inside` run the requests of functions behind the fences of their calls.
     pub fn fence(&self, inside: &Inside) {
         let fences = self.calls.parts().fences.clone();
         inside.fence_with(Arc::new(move |key_id: &str| fences.of_key(key_id)));

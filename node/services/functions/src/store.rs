@@ -8,6 +8,8 @@ use yunbase_base::collections::VERSIONS;
 use yunbase_base::functions::limits::{LOG_LIFE, RUN_LIFE};
 use yunbase_base::functions::results::EXPLICIT_BYTES;
 use yunbase_base::system_store::{Index, Layout, SystemStore};
+use yunbase_docdb_core::fence::UNFINISHED;
+use yunbase_docdb_core::op::IndexOptions;
 
 use crate::record::{DEAD_LETTERS, LOGS, RUNS, TIMERS};
 
@@ -29,7 +31,13 @@ pub(crate) fn open(execute: Arc<dyn Execute>, timeout: Duration) -> SystemStore 
                 Index::of("by_user", &["calls.user"]),
                 Index::expiry("at", LOG_LIFE),
             ],
-            RUNS => vec![Index::expiry("at", RUN_LIFE)],
+            RUNS => vec![
+                Index::expiry("at", RUN_LIFE),
+                Index {
+                    options: IndexOptions { sparse: true, ..IndexOptions::default() },
+                    ..Index::of("unfinished", &[UNFINISHED])
+                },
+            ],
             TIMERS => vec![Index::of("by_due", &["due"])],
             DEAD_LETTERS => vec![Index::expiry("at", DEAD_LETTER_LIFE), Index::of("by_function", &["function", "at"])],
             NOTICE_RECEIVERS => vec![Index::expiry("at", RECEIVER_LIFE)],

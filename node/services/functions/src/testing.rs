@@ -137,7 +137,7 @@ impl Kit {
             runs: Runs::new(store.clone(), documents.clone(), 1),
             fences: crate::fences::Fences::new(store.clone(), Arc::new(|| false)),
             drain: Arc::default(),
-            first_attempts: crate::first_attempts::FirstAttempts::default(),
+            level5: crate::level5::Level5::default(),
             map: SharedMap::default(),
             log,
             refusals: calls::Refusals::default(),

@@ -1,5 +1,6 @@
-//! Probes the work that fails without a caller: database triggers and index builds.
+//! Probes the work that fails without a caller: database triggers, calls that were cut off, and index builds.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -14,13 +15,15 @@ use yunbase_base::retention;
 use yunbase_base::system_store::{Scope, SystemStore, or_empty};
 use yunbase_docdb::backlog::{self, Lag};
 use yunbase_docdb::history::Request;
-use yunbase_functions::Triggers;
+use yunbase_functions::{NodeFunctions, Triggers};
 
 use crate::node::replication::Replication;
 use crate::node::services::Services;
 
 /// A running trigger is behind when a change has waited this long.
 const TRIGGER_LAG_MS: i64 = 10 * 60 * 1000;
+/// Nothing tells that a call has been repaired, so its alert ends after this time.
+const CUT_OFF_ALERT_MS: i64 = 3_600_000;
 
 pub(super) fn start(node: &Replication, services: &Services) {
     let (map, triggers) = (node.map.clone(), Triggers::of(&services.functions));
@@ -32,6 +35,11 @@ pub(super) fn start(node: &Replication, services: &Services) {
     services
         .alerts
         .probe("probe-triggers", &[Kind::TriggerBehind], move || observe_lags(map.clone(), documents.clone()));
+
+    let (map, functions) = (node.map.clone(), services.functions.clone());
+    services
+        .alerts
+        .probe("probe-cut-off", &[Kind::CallsCutOff], move || observe_cut_off(map.clone(), functions.clone()));
 
     // Describing a collection samples each of its indexes, so this probe reads less often than the others.
     let pause = Duration::from_secs(node.config.alert_delay_s.get().into()) * 2;
@@ -96,6 +104,23 @@ async fn observe_lags(map: SharedMap, documents: SystemStore) -> Observation {
         found.present.extend(behind.into_iter().map(|((function, trigger), oldest_ms)| {
             Condition::of_env(Kind::TriggerBehind, &scope.env, oldest_ms).about(function).with_detail(trigger)
         }));
+    }
+    found
+}
+
+async fn observe_cut_off(map: SharedMap, functions: NodeFunctions) -> Observation {
+    let mut found = Observation::default();
+    // A restored copy is paused, and has the calls of its original.
+    for scope in scopes(&map).iter().filter(|scope| map.allows(&scope.env, TRIGGERS)) {
+        let calls = functions.cut_off_calls(scope).await;
+        found.is_partial |= calls.is_err();
+        let mut counts = BTreeMap::<String, i64>::new();
+        for call in calls.unwrap_or_default().into_iter().filter(|call| now_ms() - call.at_ms < CUT_OFF_ALERT_MS) {
+            *counts.entry(call.function).or_default() += 1;
+        }
+        let of =
+            |(function, count): (String, i64)| Condition::of_env(Kind::CallsCutOff, &scope.env, count).about(&function);
+        found.present.extend(counts.into_iter().map(of));
     }
     found
 }

@@ -46,6 +46,15 @@ for (const count of [1, 3]) {
   });
 }
 
+test('the repetition of a write states its age', async () => {
+  const { wx, items, proxies, advance } = await start(3);
+  Object.assign(proxies[0], { lose: /addDocument/, onLoss: () => advance(20000) });
+  await items.add({ data: {} });
+  const [first, second] = wx.phone.requests.filter(({ data }) => data.includes('addDocument')).map(({ header }) => header['x-yunbase-age']);
+  assert.ok(first === undefined && Number(second) >= 20000, second);
+  assert.equal((await items.count()).total, 1);
+});
+
 test('a write is not repeated after 60 seconds', async () => {
   const { wx, items, proxies, advance } = await start(3);
   Object.assign(proxies[0], { lose: /addDocument/, onLoss: () => advance(60000) });

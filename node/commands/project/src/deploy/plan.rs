@@ -72,7 +72,7 @@ fn normal(config: &FunctionConfig) -> FunctionConfig {
             kinds = ["insert", "update", "delete"].map(str::to_owned).to_vec();
         }
         kinds.sort();
-        ChangeTrigger { kinds, retries: or_number(change.retries, 5), ..change.clone() }
+        ChangeTrigger { kinds, ..change.clone() }
     };
     let (timeout_s, concurrency) = match config.handler == server::BOOTSTRAP {
         true => (server::TIMEOUT_S, server::CONCURRENCY),
@@ -91,6 +91,7 @@ fn normal(config: &FunctionConfig) -> FunctionConfig {
         changes: config.changes.iter().map(change).collect(),
         http_paths: config.http_paths.iter().map(path).collect(),
         allowed_hosts: config.allowed_hosts.clone(),
+        repeatable: config.repeatable,
     }
 }
 

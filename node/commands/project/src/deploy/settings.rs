@@ -19,13 +19,14 @@ const RUNTIME: &str = "Node.js 24";
 /// How labels of runtimes begin that it can stand for.
 const RUNTIME_LABEL: &str = "nodejs";
 /// The members that [`Settings::add`] applies.
-pub(super) const APPLIED: [&str; 15] = [
+pub(super) const APPLIED: [&str; 16] = [
     "timeout",
     "memorySize",
     "concurrency",
     SHARED_WORKER,
     "handler",
     "allowedHosts",
+    "repeatable",
     "callers",
     "triggers",
     "path",
@@ -155,6 +156,7 @@ impl Settings {
         if let Some(handler) = members.text("handler")? {
             config.handler = handler;
         }
+        config.repeatable = members.flag("repeatable")?.unwrap_or(config.repeatable);
         if members.get("allowedHosts").is_some() {
             config.allowed_hosts = members.texts("allowedHosts")?;
         }

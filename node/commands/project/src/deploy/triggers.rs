@@ -35,18 +35,6 @@ pub(super) fn closed_if(needs_auth: Option<bool>, path: String) -> String {
     }
 }
 
-/// The `retries` of a database trigger as the API takes them. There, 0 stands for the default.
-fn retries_of(members: &Members<'_>, place: &str, notes: &mut Vec<String>) -> Result<u32, CliError> {
-    let retries = members.number("retries")?;
-    if retries == Some(0) {
-        notes.push(say!(
-            "{place}: `retries` is 0, which means the default of 5; the least number of retries is 1",
-            "{place}：`retries` 为 0 表示使用默认值 5；重试次数最少为 1"
-        ));
-    }
-    Ok(retries.unwrap_or_default())
-}
-
 /// Adds the triggers of a list to a function. What the cluster does not have is noted.
 pub(super) fn add(
     config: &mut FunctionConfig,
@@ -82,7 +70,7 @@ pub(super) fn add(
                 collection: members.required("collection")?,
                 kinds: members.texts("kinds")?,
                 filter: members.get("filter").map(plain).unwrap_or_default(),
-                retries: retries_of(&members, &place, notes)?,
+                retries: members.number("retries")?,
             }),
             "http" => config.http_paths.push(closed_if(members.flag("auth")?, members.required("path")?)),
             other => notes.push(say!(
@@ -117,7 +105,10 @@ mod tests {
             ("nightly", "0 0 3 * * * *", "skip")
         );
         let change = &config.changes[0];
-        assert_eq!((change.name.as_str(), change.filter.as_str(), change.retries), ("change2", r#"{"paid":true}"#, 2));
+        assert_eq!(
+            (change.name.as_str(), change.filter.as_str(), change.retries),
+            ("change2", r#"{"paid":true}"#, Some(2))
+        );
         assert_eq!(config.http_paths, ["/pay"]);
         assert!(notes.len() == 2 && notes[0].contains("`ckafka`") && notes[1].contains("`path`"), "{notes:?}");
         let wrong = json!([{"name": "t", "type": "timer"}]);
@@ -126,18 +117,16 @@ mod tests {
     }
 
     #[test]
-    fn zero_and_omitted_retries_are_the_default_and_zero_is_noted() {
+    fn zero_retries_differ_from_omitted_ones() {
         let read = |retries: Value| {
             let (mut config, mut notes) = (FunctionConfig::default(), Vec::new());
             let triggers = [json!({"type": "change", "collection": "orders", "retries": retries})];
             add(&mut config, &triggers, "f", &mut notes).unwrap();
             (config.changes[0].retries, notes.join("\n"))
         };
-        assert_eq!(read(Value::Null), (0, String::new()));
-        assert_eq!(read(json!(1)), (1, String::new()));
-        let note = "f, trigger 1: `retries` is 0, which means the default of 5; the least number of retries is 1";
+        assert_eq!(read(Value::Null), (None, String::new()));
         for zero in [json!(0), json!("0")] {
-            assert_eq!(read(zero), (0, note.to_owned()));
+            assert_eq!(read(zero), (Some(0), String::new()));
         }
     }
 }

@@ -22,7 +22,7 @@ pub(super) async fn list(session: &Session) -> Result<Printed, CliError> {
         json!({
             "function": function.name, "version": version.number, "updated": shown(function.updated_at_ms),
             "bytes": version.bytes, "timeout_s": config.timeout_s, "memory_mib": config.memory_mib,
-            "next_run": next_runs(&version, 1).pop(), "paths": config.http_paths,
+            "repeatable": config.repeatable, "next_run": next_runs(&version, 1).pop(), "paths": config.http_paths,
             "shared": found.map(|one| one.shared), "why_not": found.filter(|one| !one.shared).map(|one| &one.detail),
             "callers": found.map(|one| &one.callers).filter(|list| !list.is_empty()),
             "closed_as": found.map(|one| &one.closed_as).filter(|role| !role.is_empty()),

@@ -80,7 +80,9 @@ pub const CHANGES_OPEN_BYTES: usize = 4 << 20;
 pub const EVENT_BYTES_MAX: usize = 256 << 10;
 /// Bytes of a filter.
 pub const FILTER_BYTES_MAX: usize = 16 << 10;
-/// Runs after a failed one.
+/// Runs of a trigger after a failed one, where it says nothing of them.
+pub const RETRIES: u32 = 5;
+/// Most such runs.
 pub const RETRIES_MAX: i64 = 100;
 /// Changes of one read of the change log.
 pub const CHANGES_READ_MAX: usize = 512;

@@ -7,7 +7,7 @@ use bson::{RawDocument, RawDocumentBuf, rawdoc};
 use crate::error_code::ErrorCode;
 
 /// The records of idempotent calls.
-pub const RUNS: &str = "_sys.function_runs";
+pub const RUNS: &str = yunbase_docdb_core::fence::RUNS;
 /// A result of at most this size is never discarded or counted, because the error in its place would be nearly as large.
 pub const SMALL_BYTES_MAX: usize = 256;
 /// The field with the size of a larger result of an [explicit key](KeyKind::Explicit). The database keeps its sum.
@@ -43,12 +43,14 @@ pub fn discarded() -> RawDocumentBuf {
 
 /// `record` with its result discarded; `None` if it is malformed.
 pub fn without_result(record: &RawDocument) -> Option<RawDocumentBuf> {
-    Some(rawdoc! {
-        "_id": record.get_str("_id").ok()?,
-        "at": record.get_datetime("at").ok()?,
-        "node": record.get_i64("node").ok()?,
-        "attempt": record.get_i64("attempt").ok()?,
-        "lease_ms": record.get_i64("lease_ms").ok()?,
-        "outcome": discarded(),
-    })
+    let mut rest = RawDocumentBuf::new();
+    for element in record {
+        let (name, value) = element.ok()?;
+        match name.as_str() {
+            "outcome" => rest.append(name, discarded()),
+            EXPLICIT_BYTES => {}
+            _ => rest.append(name, value),
+        }
+    }
+    Some(rest)
 }

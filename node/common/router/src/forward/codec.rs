@@ -13,6 +13,7 @@ use yunbase_base::call::{EndUser, Failure, ReadLevel, SessionSequence};
 use yunbase_base::cluster::refresh::MapDocuments;
 use yunbase_base::transact::Step;
 use yunbase_docdb_core::change_log::Change;
+use yunbase_docdb_core::fence::Conditions;
 use yunbase_docdb_core::history::Author;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_docdb_core::{Position, raw_bson};
@@ -34,6 +35,8 @@ pub struct ForwardRequest {
     pub group: u32,
     /// What to do there.
     pub body: ForwardBody,
+    /// What a write or a commit is held to. The form of level 5 has no room for them.
+    pub conditions: Conditions,
     /// Who makes a write, for the history. It grants nothing.
     pub author: Option<Author>,
     /// A hash of the end user that the request runs for, if any. It grants nothing.
@@ -268,6 +271,7 @@ mod tests {
             env: "demo".into(),
             group: 3,
             body: ForwardBody::Write(Op::CreateCollection { collection: "todo".into() }),
+            conditions: Conditions::default(),
             author: Some(Author::new("key:AK".into(), b"r")),
             requester: Some(5),
             session: Some(SessionSequence { session: 7, sequence: 9 }),

@@ -14,7 +14,7 @@ use yunbase_insight::queries::{CostlyQueries, cause_of_write};
 use super::{Attempt, GroupRuntime, WriteRequest, too_late, turn};
 use crate::read_cost::ReadCost;
 use crate::scans::{Job, Profile, Search};
-use crate::{author, requester};
+use crate::{author, conditions, requester};
 
 impl GroupRuntime {
     /// Carries out a write: plans it here and proposes it, step by step. `request_id` is what it is remembered by should it be costly
@@ -29,10 +29,11 @@ impl GroupRuntime {
         let documents_examined_max = self.documents_examined_max(&op);
         let profile = Profile::of(&env, &op, ReadCost::of(&op));
         let author = author::current().map(Arc::unwrap_or_clone);
-        let plan = match WritePlan::new(&env, op, Some(session)) {
-            Ok(plan) => Box::new(plan.with_author(author).with_documents_examined_max(documents_examined_max)),
-            Err(error) => return Attempt::Done(Err(error.into())),
-        };
+        let plan =
+            match WritePlan::new(&env, op, Some(session)).map(|plan| plan.with_conditions(conditions::current(&env))) {
+                Ok(plan) => Box::new(plan.with_author(author).with_documents_examined_max(documents_examined_max)),
+                Err(error) => return Attempt::Done(Err(error.into())),
+            };
         let has_patterns = plan.has_patterns();
         let planner = if plan.looks_up() {
             // The plan looks documents up here, so this replica must be as new as a read would demand.

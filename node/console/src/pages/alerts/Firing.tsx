@@ -34,6 +34,7 @@ function placeOf({ kind, node, env, subject }: Alert): { to: Target; env?: strin
       return { to: ['functions'], env };
     case 'index_failed':
       return { to: ['data', subject, 'indexes'], env };
+    case 'calls_cut_off':
     case 'timer_ahead':
     case 'trigger_behind':
     case 'function_failing':

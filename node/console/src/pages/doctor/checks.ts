@@ -27,6 +27,7 @@ export function placeOfFix({ check, subject }: Finding): Target | undefined {
     case 'code_sender_open':
     case 'openid_function_open':
       return ['policy'];
+    case 'calls_cut_off':
     case 'concurrency_unsafe':
       return ['functions', subject, 'settings'];
     case 'trigger_without_collection':

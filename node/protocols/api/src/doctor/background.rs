@@ -1,12 +1,17 @@
-//! Checks of one environment's work that fails without a caller: index builds and database triggers.
+//! Checks of one environment's work that fails without a caller: index builds, database triggers and calls that were cut off.
+
+use std::collections::BTreeMap;
 
 use yunbase_base::call::{Failure, is_system};
 use yunbase_base::system_store::Scope;
 use yunbase_cluster::node_report::Issue;
-use yunbase_functions::Triggers;
+use yunbase_functions::{CutOffCall, Triggers};
 
 use super::DoctorService;
 use crate::failed_indexes::collections;
+
+/// Calls of one function that an issue names.
+const CALLS_SHOWN_MAX: usize = 50;
 
 pub(super) async fn check(doctor: &DoctorService, env: &str) -> Result<Vec<Issue>, Failure> {
     let scope = Scope { env: env.to_owned(), request_id: "doctor".to_owned() };
@@ -42,5 +47,29 @@ pub(super) async fn check(doctor: &DoctorService, env: &str) -> Result<Vec<Issue
         );
         issues.push(Issue::new("dead_letters", problem, fix).about(count.to_string()));
     }
+    let mut cut_off = BTreeMap::<String, Vec<CutOffCall>>::new();
+    for call in doctor.functions.cut_off_calls(&scope).await? {
+        cut_off.entry(call.function.clone()).or_default().push(call);
+    }
+    issues.extend(cut_off.iter().map(|(function, calls)| of_cut_off(env, function, calls)));
     Ok(issues)
+}
+
+fn of_cut_off(env: &str, function: &str, calls: &[CutOffCall]) -> Issue {
+    let shown = calls.iter().take(CALLS_SHOWN_MAX).map(|call| {
+        let at = bson::DateTime::from_millis(call.at_ms).try_to_rfc3339_string().unwrap_or_default();
+        match &call.operation {
+            Some(operation) => format!("{} at {at}, operation {operation}", call.request_id),
+            None => format!("{} at {at}, which has written no document", call.request_id),
+        }
+    });
+    let problem = format!(
+        "calls of function `{function}` were cut off after an effect in the last day, and may be half done ({}): {}",
+        calls.len(),
+        shown.collect::<Vec<_>>().join("; ")
+    );
+    let fix = format!(
+        "`yunbase db history COLLECTION --origin function:{function} --env {env}` shows these operations; complete or undo each. If the function is safe to run twice, declare it `repeatable`"
+    );
+    Issue::new("calls_cut_off", problem, fix).about(function)
 }

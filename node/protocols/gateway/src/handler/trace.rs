@@ -10,6 +10,7 @@ use axum::response::Response;
 use yunbase_auth::rest::Refused;
 use yunbase_base::call::{Caller, Failure};
 use yunbase_base::clock::now_ms;
+use yunbase_base::functions::fence;
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_insight::Recorder;
 use yunbase_insight::traces::{self, Span, UNPLACED};
@@ -126,6 +127,11 @@ pub(crate) fn log(
     let took = began.elapsed();
     let meter = state.recorder.meter(env);
     meter.request_ended(took, answer_bytes.is_err());
+    if let Err(failure) = answer_bytes
+        && let Some(fence) = fence::current()
+    {
+        fence.note_failure(failure);
+    }
     if answer_bytes.is_err_and(overload::is_refusal) {
         return;
     }

@@ -72,7 +72,9 @@ fn status_of(code: &str) -> StatusCode {
             | ErrorCode::DatabaseCollectionAlreadyExist
             | ErrorCode::ObjectAlreadyExist
             | ErrorCode::StorageConditionFailed
-            | ErrorCode::DatabaseTransactionConflict,
+            | ErrorCode::DatabaseTransactionConflict
+            // Proxies and HTTP libraries repeat requests that end with a server error.
+            | ErrorCode::OutcomeUnknown,
         ) => StatusCode::CONFLICT,
         Some(ErrorCode::ExceedRequestSizeLimit) => StatusCode::PAYLOAD_TOO_LARGE,
         Some(

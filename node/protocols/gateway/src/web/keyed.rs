@@ -1,7 +1,9 @@
 //! Makes a database write with an `Idempotency-Key` header take effect once, on whichever nodes it is retried.
 
 use axum::http::request::Parts;
-use yunbase_base::call::{Call, CallFuture, Execute, SessionSequence};
+use yunbase_base::call::{Call, CallFuture, Execute, Failure, Retry, SessionSequence};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::repetition;
 use yunbase_net::body::Members;
 
 use crate::bearer::Identity;
@@ -10,6 +12,7 @@ use crate::bearer::Identity;
 pub(super) struct Keyed<E> {
     pub(super) inner: E,
     pub(super) name: Option<SessionSequence>,
+    pub(super) age_ms: Option<u64>,
 }
 
 impl<E: Execute> Execute for Keyed<E> {
@@ -17,8 +20,20 @@ impl<E: Execute> Execute for Keyed<E> {
         if !call.op.is_read() {
             call.session = self.name;
         }
-        self.inner.execute(call)
+        match self.age_ms {
+            None => self.inner.execute(call),
+            age_ms => Box::pin(repetition::scope(age_ms, self.inner.execute(call))),
+        }
     }
+}
+
+/// How long ago the client first sent a request that it now repeats.
+pub(super) fn age_of(parts: &Parts) -> Result<Option<u64>, Failure> {
+    let age_ms = parts.headers.get("x-yunbase-age").map(|value| value.to_str().unwrap_or_default().parse());
+    age_ms.transpose().map_err(|_| {
+        let message = "the header `X-Yunbase-Age` is not a number of milliseconds; correct or omit it";
+        Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
+    })
 }
 
 /// The name of a request with a key. It covers the caller and the request, so that a key which another user has chosen

@@ -93,6 +93,7 @@ impl Gate {
             return running;
         };
         let origin = self.origin(request_id);
+        let running = yunbase_base::functions::fence::carry(running);
         // On its own, so that the entry is written also when the client gives up waiting for the answer.
         let told = tokio::spawn(async move {
             let outcome = running.await;

@@ -11,6 +11,7 @@ use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::ejson::well_formed_bytes;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionAnswer, FunctionCall, Source};
+use yunbase_base::functions::fence;
 use yunbase_base::functions::paths::{AUTH_PREFIX, bare};
 use yunbase_base::policy::callers::USERS;
 use yunbase_base::system_store::Scope;
@@ -56,6 +57,8 @@ impl Calls {
                 self.explained(&error.reason)
             })?;
             ended.is_cold = lease.is_cold();
+            // A server's requests do not name their call, so whatever it does counts as an effect.
+            fence::mark().await?;
             let lease = std::sync::Arc::new(lease);
             let (send, held) = (|request| lease.send(request), (held, lease.clone()));
             let mut response = upstream(runnable).forward(request, send, held).await?;

@@ -1,16 +1,25 @@
 //! Runs a call that has an idempotency key: as a first attempt without a claim, or under a claim.
+//!
+//! Nearly every call is attempted once, and a claim would cost each of them two writes. So a client numbers its attempts, and the first
+//! runs at once. If it only reads, it leaves no record.
 
 use std::sync::Arc;
 use std::time::Instant;
 
-use yunbase_base::call::Failure;
-use yunbase_base::functions::call::{Arrival, FunctionAnswer, FunctionCall};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::functions::call::{Arrival, Effect, FunctionAnswer, FunctionCall};
+use yunbase_base::functions::fence::Stamp;
+use yunbase_base::functions::limits::LEASE;
 use yunbase_base::system_store::Scope;
+use yunbase_docdb_core::fence::{LEVEL, Unclaimed};
 use yunbase_workers::call::Observed;
 
-use super::{Calls, Incarnation, Resolved, scope_of};
-use crate::fences::{Attempt, CallFence, TAKEOVER_WAIT};
-use crate::runs::{self, Claimed};
+use super::{Calls, Incarnation, Resolved, scope_of, signed};
+use crate::fences::{Attempt, CallFence};
+use crate::level5::{FirstAttempt, TAKEOVER_WAIT};
+use crate::runs::{self, Claimed, Terms, Token};
+
+type Outcome = Result<FunctionAnswer, Failure>;
 
 impl Calls {
     pub(super) async fn run_once(
@@ -19,57 +28,116 @@ impl Calls {
         call: &FunctionCall,
         resolved: &Resolved,
         arrival: &Arrival,
-    ) -> Result<FunctionAnswer, Failure> {
+    ) -> Outcome {
         let parts = &self.0;
+        let is_level5 = parts.level5.applies(parts.map.lifecycle().level());
         let mut has_first_ended = true;
         if let Some(attempt) = arrival.attempt {
-            let key = format!("{}/{}", call.env, runs::id_of(call));
-            if attempt.get() == 1
-                && let Some(first) = parts.first_attempts.begin(&key)
-            {
-                let fence = self.fence(call, runs::UNCLAIMED);
-                // The request may have waited in a socket buffer while another node ran the call.
-                let may_start = match &fence {
-                    Some(fence) => fence.is_first(arrival.at.into()).await?,
-                    None => true,
-                };
-                if may_start {
-                    let environment = Incarnation::of(&parts.map, &call.env);
-                    let (outcome, observed) = self.run_attempt(call, resolved, arrival.at, fence).await;
-                    if (!observed.is_repeatable || first.is_awaited()) && environment.is_current() {
-                        // The caller still gets the outcome, and repeats the call only if it loses the response too.
-                        if let Err(failure) = Box::pin(parts.runs.keep(scope, call, &outcome)).await {
-                            tracing::warn!(request_id = call.request_id, %failure, "failed to store the outcome of a call");
-                        }
-                        first.recorded();
-                    }
+            if attempt.get() == 1 {
+                let noted = is_level5.then(|| parts.level5.begin(call));
+                if !matches!(noted, Some(None))
+                    && let Some(outcome) = self.run_first(scope, call, resolved, arrival.at, noted.flatten()).await
+                {
                     return outcome;
                 }
             }
             // The rare paths are boxed, so that each call allocates and copies a smaller task.
-            if let Some(outcome) = Box::pin(parts.runs.outcome(scope, call)).await? {
-                return outcome;
+            if is_level5 {
+                if let Some(outcome) = Box::pin(parts.runs.outcome(scope, call)).await? {
+                    return outcome;
+                }
+                has_first_ended = Box::pin(parts.level5.await_first_attempt(call, &parts.others)).await;
             }
-            let (here, elsewhere) = (parts.first_attempts.close(&key), parts.others.await_first_attempt(&key));
-            has_first_ended = Box::pin(futures::future::join(here, elsewhere)).await.1;
         }
         let run = |claimed: Claimed| async move {
-            if claimed.is_takeover || !has_first_ended {
+            if is_level5 && (claimed.is_takeover || !has_first_ended) {
                 tokio::time::sleep(TAKEOVER_WAIT).await;
             }
-            let fence = self.fence(call, claimed.attempt);
+            let fence = self.fence(call, runs::id_of(call), (claimed.attempt, &claimed.token), None);
             // Its queries must see what an earlier attempt has written since this request arrived.
-            self.run_attempt(call, resolved, Instant::now(), fence).await.0
+            self.run_attempt(call, resolved, Instant::now(), (&claimed.token, fence.as_ref())).await.0
         };
-        Box::pin(parts.runs.once(scope, call, runs::key_kind(arrival), run)).await
+        let terms = Terms { kind: runs::key_kind(arrival), is_repeatable: resolved.runnable.version.config.repeatable };
+        Box::pin(parts.runs.once(scope, call, terms, run)).await
     }
 
-    /// `None` where no other node could take over.
-    fn fence(&self, call: &FunctionCall, number: i64) -> Option<Arc<CallFence>> {
-        (self.0.map.get().nodes.len() > 1).then(|| {
-            let (id, node) = (runs::id_of(call), self.0.node);
-            self.0.fences.open(scope_of(call), Attempt { id, node, number })
-        })
+    /// Runs a first attempt without a claim; `None` if the call belongs to another attempt.
+    async fn run_first(
+        &self,
+        scope: &Scope,
+        call: &FunctionCall,
+        resolved: &Resolved,
+        arrived: Instant,
+        noted: Option<FirstAttempt<'_>>,
+    ) -> Option<Outcome> {
+        let (parts, id) = (&self.0, runs::id_of(call));
+        if parts.runs.has_kept(&call.env, &id) {
+            return None;
+        }
+        let time_limit = resolved.runnable.worker.timeout + LEASE;
+        let time_limit_ms = i64::try_from(time_limit.as_millis()).unwrap_or(i64::MAX);
+        let (token, unclaimed) = (parts.runs.begin(), Unclaimed { node: signed(parts.node), time_limit_ms });
+        let fence = self.fence(call, id, (runs::UNCLAIMED, &token), Some(unclaimed));
+        // A proxy may have sent the request to two nodes. The second run could not write, but might return another result.
+        if let Some(fence) = fence.as_ref().filter(|_| self.has_peers()) {
+            match fence.is_first(arrived.into()).await {
+                Ok(true) => {}
+                Ok(false) => return None,
+                Err(failure) => return Some(Err(failure)),
+            }
+        }
+        let environment = Incarnation::of(&parts.map, &call.env);
+        let (outcome, observed) = self.run_attempt(call, resolved, arrived, (&token, fence.as_ref())).await;
+        if fence.as_ref().is_some_and(|fence| fence.is_superseded()) {
+            return None;
+        }
+        let is_marked = fence.is_some_and(|fence| fence.is_marked());
+        let is_awaited = noted.as_ref().is_some_and(FirstAttempt::is_awaited);
+        if (is_marked || !observed.is_repeatable || is_awaited) && environment.is_current() {
+            match Box::pin(parts.runs.keep(scope, call, (&token, is_marked), &outcome)).await {
+                Ok(true) => {}
+                // If it has had an effect, a new claim would repeat that.
+                Ok(false) if is_marked => {}
+                Ok(false) => return None,
+                // The caller still gets the outcome, and repeats the call only if it loses the response too.
+                Err(failure) => {
+                    tracing::warn!(request_id = call.request_id, %failure, "failed to store the outcome of a call");
+                }
+            }
+        }
+        Some(outcome)
+    }
+
+    /// See [`CallFunctions::retire`](yunbase_base::functions::call::CallFunctions::retire).
+    pub(super) async fn retire_id(&self, call: &FunctionCall) -> Result<Effect, Failure> {
+        let scope = scope_of(call);
+        let effect = self.0.runs.retire(&scope, call).await?;
+        if effect == Effect::None {
+            return Ok(effect);
+        }
+        match self.0.registry.find(&scope, &call.function, None).await {
+            Ok(live) if live.version.config.repeatable => Ok(Effect::Repeatable),
+            Err(failure) if failure.retry != Retry::Never => Err(failure),
+            _ => Ok(effect),
+        }
+    }
+
+    fn has_peers(&self) -> bool {
+        self.0.map.get().nodes.len() > 1
+    }
+
+    /// `None` only on a single node below feature level 6.
+    fn fence(
+        &self,
+        call: &FunctionCall,
+        id: String,
+        (number, token): (i64, &Token),
+        unclaimed: Option<Unclaimed>,
+    ) -> Option<Arc<CallFence>> {
+        let has_marks = self.0.map.lifecycle().level() >= LEVEL;
+        let stamp = has_marks.then(|| Stamp { run: id.clone(), token: token.value, unclaimed });
+        let open = || self.0.fences.open(scope_of(call), Attempt { id, node: self.0.node, number, stamp });
+        (has_marks || self.has_peers()).then(open)
     }
 
     async fn run_attempt(
@@ -77,12 +145,16 @@ impl Calls {
         call: &FunctionCall,
         resolved: &Resolved,
         arrived: Instant,
-        fence: Option<Arc<CallFence>>,
-    ) -> (Result<FunctionAnswer, Failure>, Observed) {
-        let running = std::pin::pin!(self.run(call, resolved, arrived, fence.as_ref()));
-        match &fence {
-            Some(fence) => self.0.fences.run(fence, running).await,
-            None => running.await,
+        (token, fence): (&Token, Option<&Arc<CallFence>>),
+    ) -> (Outcome, Observed) {
+        let running = std::pin::pin!(self.run(call, resolved, arrived, fence));
+        let Some(fence) = fence else {
+            return running.await;
+        };
+        let ended = self.0.fences.run(fence, running).await;
+        if fence.is_interrupted() {
+            token.interrupt();
         }
+        ended
     }
 }

@@ -52,6 +52,7 @@ impl Shop {
             kinds: vec!["insert".to_owned()],
             filter: String::new(),
             retries: 1,
+            states_default_retries: false,
         };
         let trigger = changes::record("f", &trigger, None, "0.0");
         bed.put(ENV, CHANGES, &trigger.id, &trigger).await;

@@ -9,14 +9,15 @@ use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use yunbase_base::call::{Caller, Failure, Retry};
-use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::functions::call::{Effect, FunctionCall, Source};
 use yunbase_base::functions::limits::{BACKGROUND_CALL_TIME, CHANGES_AT_ONCE, CHANGES_PER_SECOND};
 
 use super::flow::RateLimiter;
 use super::ledger::PendingChange;
 use super::place;
 use crate::background::{Background, Backoff};
-use crate::record::{ChangeRecord, DEAD_LETTERS, DeadLetter};
+use crate::record::{ChangeRecord, ChangeTrigger, DEAD_LETTERS, DeadLetter};
 
 /// Gives changes to the function of one trigger.
 pub(super) struct Delivery {
@@ -71,24 +72,26 @@ impl Delivery {
                 () = self.ending.cancelled() => return None,
             };
             let call = attempt(&self.env, change, failed, pending.event.clone());
-            let outcome = self.background.functions.call(call).await;
+            let outcome = self.background.functions.call(call.clone()).await;
             drop(place);
             let failure = match outcome {
                 Ok(_) => return Some(pending),
                 Err(failure) => failure,
             };
-            if failure.retry == Retry::Never {
+            // While the effect is unknown, the same call is made again, and returns its stored failure.
+            if failure.retry == Retry::Never
+                && let Ok(effect) = self.background.functions.retire(&call).await
+            {
                 failed += 1;
-                if failed > trigger.retries {
-                    break failure;
+                if failed > retries_after(trigger, &failure, effect) {
+                    break reason(&failure, effect);
                 }
             }
             let pause = backoff.next();
             tracing::debug!(env = self.env, name, %failure, ?pause, "retrying delivery of a change");
             self.pause(pause).await?;
         };
-        let (attempts, message) = (failed, last.to_string());
-        self.write_dead_letter(&pending.event, &position, attempts, message).await?;
+        self.write_dead_letter(&pending.event, &position, failed, last).await?;
         Some(pending)
     }
 
@@ -143,6 +146,25 @@ impl Delivery {
     }
 }
 
+/// How many retries a change may have, given what its last failed run has left behind.
+fn retries_after(trigger: &ChangeTrigger, failure: &Failure, effect: Effect) -> i64 {
+    match effect {
+        Effect::None | Effect::Repeatable => trigger.retries,
+        _ if failure.code == ErrorCode::OutcomeUnknown => 0,
+        Effect::Finished | Effect::Interrupted => trigger.stated_retries().unwrap_or(0),
+    }
+}
+
+/// The message of a dead letter whose last run has ended in `failure`.
+fn reason(failure: &Failure, effect: Effect) -> String {
+    match effect {
+        Effect::Finished | Effect::Interrupted if failure.code != ErrorCode::OutcomeUnknown => {
+            format!("{failure} (the run had already had an effect, which a retry would repeat)")
+        }
+        _ => failure.to_string(),
+    }
+}
+
 fn request_prefix((function, trigger, position): (&str, &str, &str)) -> String {
     format!("change:{function}:{trigger}:{position}")
 }
@@ -162,5 +184,37 @@ pub(crate) fn attempt(env: &str, change: (&str, &str, &str), failed: i64, event:
         request_id: format!("{}:{failed}", request_prefix(change)),
         once: true,
         deadline: Instant::now() + BACKGROUND_CALL_TIME,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_with_an_effect_is_retried_only_if_somebody_has_asked_for_that() {
+        let (threw, unknown) = (ErrorCode::FunctionInvocationFailed, ErrorCode::OutcomeUnknown);
+        for (stated, code, effect, expected) in [
+            (None, threw, Effect::None, 5),
+            (None, threw, Effect::Finished, 0),
+            (None, threw, Effect::Interrupted, 0),
+            (None, threw, Effect::Repeatable, 5),
+            (Some(0), threw, Effect::None, 0),
+            (Some(0), threw, Effect::Repeatable, 0),
+            (Some(2), threw, Effect::Finished, 2),
+            (Some(5), threw, Effect::Interrupted, 5),
+            (Some(5), unknown, Effect::Interrupted, 0),
+        ] {
+            let trigger = ChangeTrigger {
+                name: "t".to_owned(),
+                collection: "c".to_owned(),
+                kinds: Vec::new(),
+                filter: String::new(),
+                retries: stated.unwrap_or(5),
+                states_default_retries: stated == Some(5),
+            };
+            let failure = Failure::new(code, "no", Retry::Never);
+            assert_eq!(retries_after(&trigger, &failure, effect), expected, "{stated:?} {code:?} {effect:?}");
+        }
     }
 }

@@ -140,6 +140,7 @@ mod tests {
             kinds: kinds.iter().map(|kind| (*kind).to_owned()).collect(),
             filter: filter.into(),
             retries: 0,
+            states_default_retries: false,
         };
         Matcher::new("e", &trigger)
     }

@@ -24,6 +24,7 @@ fn trigger(kinds: &[&str], filter: &str, retries: i64) -> ChangeTrigger {
         kinds: kinds.iter().map(|kind| (*kind).to_owned()).collect(),
         filter: filter.to_owned(),
         retries,
+        states_default_retries: false,
     }
 }
 

@@ -208,6 +208,7 @@ fn items(version: &VersionRecord) -> Items {
         changes,
         http_paths,
         allowed_hosts,
+        repeatable,
     } = &version.config;
     let handler = match member.as_str() {
         "" => module.clone(),
@@ -219,6 +220,7 @@ fn items(version: &VersionRecord) -> Items {
         ("memory_mib", memory_mib.to_string()),
         ("concurrency", concurrency.to_string()),
         ("allowed_hosts", json!(allowed_hosts).to_string()),
+        ("repeatable", repeatable.to_string()),
     ];
     let mut items = Items::from(settings.map(|(name, value)| (("setting", name.to_owned()), value)));
     items.insert(("code", String::new()), format!("{:.12}", version.digest));

@@ -70,6 +70,7 @@ impl Kit {
                 changes: Vec::new(),
                 http_paths: Vec::new(),
                 allowed_hosts: Vec::new(),
+                repeatable: false,
             },
             variables: BTreeMap::new(),
             replaces_variables: true,

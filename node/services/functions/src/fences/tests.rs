@@ -8,6 +8,7 @@ use yunbase_base::functions::results::KeyKind;
 use yunbase_base::testing::Fixture;
 
 use super::*;
+use crate::level5::TAKEOVER_WAIT;
 use crate::runs::tests::{answer, call, scope};
 use crate::runs::{Runs, id_of};
 use crate::store;
@@ -38,13 +39,13 @@ impl Link {
     }
 }
 
-/// A first attempt that has started on node 1, with the key `key`.
+/// A first attempt that has started on node 1 below feature level 6, with the key `key`.
 async fn started() -> (Arc<Link>, Arc<Fences>, Arc<CallFence>) {
     let link = Arc::new(Link { database: Fixture::new(), is_cut: false.into() });
     let (store, seen) = (store::open(link.clone(), STALL_MAX), link.clone());
     let fences = Fences::new(store, Arc::new(move || seen.is_cut.load(Ordering::SeqCst)));
     let (id, node, number) = (id_of(&call("r")), 1, 1);
-    let fence = fences.open(scope(), Attempt { id, node, number });
+    let fence = fences.open(scope(), Attempt { id, node, number, stamp: None });
     assert_eq!(fence.is_first(Instant::now()).await, Ok(true));
     fences.cover(&fence, "key");
     (link, fences, fence)

@@ -149,9 +149,9 @@ mod tests {
         let (small, large) = (Ok(answer("1")), Ok(answer(&"1".repeat(10_000))));
         // More records of one millisecond than a step reads.
         for number in 0..2 * STEP_RECORDS {
-            runs.keep(&scope, &of_client(&number.to_string()), &small).await.unwrap();
+            runs.keep(&scope, &of_client(&number.to_string()), (&runs.begin(), false), &small).await.unwrap();
         }
-        runs.keep(&scope, &of_client("first"), &large).await.unwrap();
+        runs.keep(&scope, &of_client("first"), (&runs.begin(), false), &large).await.unwrap();
         let change = FunctionCall { source: Source::Change, ..call("change:1") };
         let calls = [
             (of_client("0"), Numbered),

@@ -165,11 +165,11 @@ fn shown_config(config: VersionConfig, now_ms: i64) -> proto::FunctionConfig {
         message: timer.message,
     });
     let changes = config.changes.into_iter().map(|change| proto::ChangeTrigger {
+        retries: change.stated_retries().map(small),
         name: change.name,
         collection: change.collection,
         kinds: change.kinds,
         filter: change.filter,
-        retries: small(change.retries),
     });
     let handler = match config.member.as_str() {
         "" => config.module,
@@ -184,6 +184,7 @@ fn shown_config(config: VersionConfig, now_ms: i64) -> proto::FunctionConfig {
         changes: changes.collect(),
         http_paths: config.http_paths,
         allowed_hosts: config.allowed_hosts,
+        repeatable: config.repeatable,
     }
 }
 
@@ -244,6 +245,7 @@ pub(super) fn status_of(failure: Failure, request_id: &str) -> Status {
             | ErrorCode::FunctionTimeLimitExceeded
             | ErrorCode::FunctionMemoryLimitExceeded,
         ) => Class::Aborted,
+        Some(ErrorCode::OutcomeUnknown) => Class::Unknown,
         _ => Class::Internal,
     };
     let retry = match failure.retry {

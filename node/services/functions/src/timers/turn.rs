@@ -2,7 +2,7 @@
 //!
 //! The time is first marked as claimed in the timer's document, then the function is called, and then the document
 //! advances to the next time. A node that finds a claimed time repeats the same call, however late it is, because the
-//! call may have started.
+//! call may have started. If that was cut off after an effect, it fails for good, and the timer advances.
 
 use std::sync::Arc;
 use std::time::Instant;

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use yunbase_base::call::{EndUser, ReadLevel, SessionSequence, login_type_of};
 use yunbase_base::transact::Step;
 use yunbase_docdb_core::Position;
+use yunbase_docdb_core::fence::Conditions;
 use yunbase_docdb_core::history::Author;
 use yunbase_docdb_core::op::{FindOp, Op};
 
@@ -81,6 +82,7 @@ pub(in crate::forward) fn decode_request(bytes: &[u8]) -> Result<ForwardRequest,
         env,
         group: wire.group,
         body,
+        conditions: Conditions::default(),
         author,
         requester,
         session: wire.session,

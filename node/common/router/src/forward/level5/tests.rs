@@ -63,6 +63,7 @@ fn for_node(body: ForwardBody) -> ForwardRequest {
         env: String::new(),
         group: 0,
         body,
+        conditions: yunbase_docdb_core::fence::Conditions::default(),
         author: None,
         requester: None,
         session: None,

@@ -19,6 +19,7 @@ const config: FunctionConfig = {
   changes: [],
   httpPaths: ['/x', '/y'],
   allowedHosts: [],
+  repeatable: false,
 };
 
 test('a trigger is replaced, renamed, added and removed in its place', () => {

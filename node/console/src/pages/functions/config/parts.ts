@@ -35,16 +35,17 @@ export const pathPart = (path: string): Part<string> => ({
   },
 });
 
-export type Limits = Pick<FunctionConfig, 'handler' | 'timeoutS' | 'memoryMib' | 'concurrency' | 'allowedHosts'>;
+export type Limits = Pick<FunctionConfig, 'handler' | 'timeoutS' | 'memoryMib' | 'concurrency' | 'allowedHosts' | 'repeatable'>;
 
 /** What a call may use, and where it begins. */
 export const limitsPart: Part<Limits> = {
-  of: ({ handler, timeoutS, memoryMib, concurrency, allowedHosts }) => ({
+  of: ({ handler, timeoutS, memoryMib, concurrency, allowedHosts, repeatable }) => ({
     handler,
     timeoutS,
     memoryMib,
     concurrency,
     allowedHosts,
+    repeatable,
   }),
   put: (config, value) => ({ ...config, ...value }),
 };

@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { FormDialog } from '@/ui/FormDialog';
-import { TextField } from '@/ui/fields';
+import { Checkbox, TextField } from '@/ui/fields';
 import type { Limits } from '../config/parts';
 
 /** What the cluster allows: `node/common/base/src/functions/limits.rs`. */
@@ -25,6 +25,7 @@ export function LimitsForm({ limits, onSave, onClose }: LimitsFormProps) {
   const [memory, setMemory] = useState(String(limits.memoryMib));
   const [concurrency, setConcurrency] = useState(String(limits.concurrency));
   const [hosts, setHosts] = useState(limits.allowedHosts.join('\n'));
+  const [repeatable, setRepeatable] = useState(limits.repeatable);
   const wrong = (text: string, { from, to }: { from: number; to: number }) =>
     /^\d+$/.test(text) && Number(text) >= from && Number(text) <= to ? undefined : t('settings.range', { from, to });
   const problems = {
@@ -38,6 +39,7 @@ export function LimitsForm({ limits, onSave, onClose }: LimitsFormProps) {
     memoryMib: Number(memory),
     concurrency: Number(concurrency),
     allowedHosts: hosts.split(/[\s,]+/).filter(Boolean),
+    repeatable,
   };
   return (
     <FormDialog
@@ -67,6 +69,9 @@ export function LimitsForm({ limits, onSave, onClose }: LimitsFormProps) {
       />
       <TextField label={t('settings.handler')} hint={t('settings.handlerHint')} code value={handler} onChange={setHandler} />
       <TextField label={t('settings.hosts')} hint={t('settings.hostsHint')} code rows={3} value={hosts} onChange={setHosts} />
+      <Checkbox isSelected={repeatable} onChange={setRepeatable}>
+        {t('settings.repeatableChoice')}
+      </Checkbox>
     </FormDialog>
   );
 }

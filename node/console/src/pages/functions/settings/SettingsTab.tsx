@@ -71,6 +71,7 @@ export function SettingsTab({ env, info, versions }: SettingsTabProps) {
                 label: t('settings.hosts'),
                 value: limits.allowedHosts.length ? <Text code>{limits.allowedHosts.join(', ')}</Text> : t('settings.allHosts'),
               },
+              { label: t('settings.cutOff'), value: t(limits.repeatable ? 'settings.repeated' : 'settings.notRepeated') },
             ]}
           />
         )}

@@ -12,9 +12,8 @@ import { isTriggerName } from './names';
 import { KINDS } from './tables';
 import styles from './triggers.module.css';
 
-/** Runs after the first one that the cluster allows, and those that it makes by itself. */
+/** Runs after the first one that the cluster allows. */
 const RETRIES_MAX = 100;
-const RETRIES = 5;
 
 export interface ChangeFormProps {
   env: string;
@@ -43,11 +42,12 @@ export function ChangeForm({ env, change, taken, onSave, onClose }: ChangeFormPr
   const [collection, setCollection] = useState(change?.collection ?? '');
   const [kinds, setKinds] = useState<readonly string[]>(change?.kinds ?? KINDS);
   const [filter, setFilter] = useState(change?.filter ?? '');
-  const [retries, setRetries] = useState(String(change?.retries ?? RETRIES));
+  const [retries, setRetries] = useState(String(change?.retries ?? ''));
   const isTaken = name !== change?.name && taken.includes(name);
   const nameProblem = isTaken ? t('triggers.taken') : isTriggerName(name) ? undefined : t('triggers.nameRule');
   const times = Number(retries);
-  const retriesProblem = Number.isInteger(times) && times >= 1 && times <= RETRIES_MAX ? undefined : t('triggers.retriesRule');
+  const retriesProblem = Number.isInteger(times) && times >= 0 && times <= RETRIES_MAX ? undefined : t('triggers.retriesRule');
+  const stated = retries.trim() === '' ? {} : { retries: times };
   const problem =
     nameProblem ??
     (collection ? undefined : t('triggers.collectionFirst')) ??
@@ -60,7 +60,7 @@ export function ChangeForm({ env, change, taken, onSave, onClose }: ChangeFormPr
       action={t('common:save')}
       whyNot={problem}
       onClose={onClose}
-      onSubmit={() => onSave({ name, collection, kinds: [...kinds], filter: filterJson(filter) ?? '', retries: times })}
+      onSubmit={() => onSave({ name, collection, kinds: [...kinds], filter: filterJson(filter) ?? '', ...stated })}
     >
       <TextField
         label={t('common:name')}

@@ -7,12 +7,13 @@ import { UploadError } from './limits';
 /** More triggers than the cluster takes of all kinds together. */
 const TRIGGERS_MAX = 50;
 
-/** The triggers in the `config.json` of a new function, as `yunbase fn deploy` reads them; undefined when there are none. */
+/** The triggers and `repeatable` in the `config.json` of a new function, as `yunbase fn deploy` reads them; undefined without any. */
 export function configIn(files: readonly SourceFile[]): FunctionConfigInput | undefined {
   const timers: TimerTriggerInput[] = [];
   const changes: ChangeTriggerInput[] = [];
   const httpPaths: string[] = [];
-  for (const [index, trigger] of triggersIn(files).entries()) {
+  const written = membersIn(files);
+  for (const [index, trigger] of triggersOf(written.triggers).entries()) {
     const text = (member: string) => textOf(trigger[member]);
     const type = text('type') || 'timer';
     const name = text('name') || `${type}${index + 1}`;
@@ -26,30 +27,32 @@ export function configIn(files: readonly SourceFile[]): FunctionConfigInput | un
         collection: text('collection'),
         kinds,
         filter: text('filter'),
-        retries: retriesOf(text('retries')),
+        ...(text('retries') ? { retries: retriesOf(text('retries')) } : {}),
       });
     } else if (type === 'http') httpPaths.push((text('auth') === 'true' ? AUTH_PREFIX : '') + text('path'));
   }
+  if (textOf(written.repeatable) === 'true') return { timers, changes, httpPaths, repeatable: true };
   return timers.length || changes.length || httpPaths.length ? { timers, changes, httpPaths } : undefined;
 }
 
-/** In the API, as in the file, 0 stands for the default. */
 function retriesOf(text: string): number {
   const retries = Number(text);
   if (!Number.isInteger(retries) || retries < 0) throw new UploadError('retries');
   return retries;
 }
 
-function triggersIn(files: readonly SourceFile[]): Record<string, unknown>[] {
-  const written = files.find(({ path }) => path === 'config.json')?.text;
+function membersIn(files: readonly SourceFile[]): Record<string, unknown> {
   try {
-    const { triggers } = parseJson(written ?? '{}') as { triggers?: unknown };
-    const all = Array.isArray(triggers) ? triggers.slice(0, TRIGGERS_MAX) : [];
-    return all.filter((trigger): trigger is Record<string, unknown> => trigger !== null && typeof trigger === 'object');
+    return { ...(parseJson(files.find(({ path }) => path === 'config.json')?.text ?? '{}') as object) };
   } catch {
     // Whatever else is in it is the function's own business.
-    return [];
+    return {};
   }
+}
+
+function triggersOf(triggers: unknown): Record<string, unknown>[] {
+  const all = Array.isArray(triggers) ? triggers.slice(0, TRIGGERS_MAX) : [];
+  return all.filter((trigger): trigger is Record<string, unknown> => trigger !== null && typeof trigger === 'object');
 }
 
 const textOf = (value: unknown) =>

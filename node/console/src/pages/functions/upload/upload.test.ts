@@ -85,18 +85,20 @@ test('config.json says what calls a new function', () => {
   });
   expect(configIn([{ path: 'config.json', text, bytes: 1 }])).toEqual({
     timers: [{ name: 'nightly', cron: '0 0 3 * * * *', timeZone: '', missed: '', message: '' }],
-    changes: [{ name: 'change2', collection: 'orders', kinds: ['update'], filter: '{"paid":true}', retries: 0 }],
+    changes: [{ name: 'change2', collection: 'orders', kinds: ['update'], filter: '{"paid":true}' }],
     httpPaths: ['/pay'],
   });
   expect(configIn([{ path: 'config.json', text: '{"triggers": []}', bytes: 1 }])).toBeUndefined();
+  expect(configIn([{ path: 'config.json', text: '{"repeatable": true}', bytes: 1 }])?.repeatable).toBe(true);
   expect(configIn([{ path: 'config.json', text: 'no json', bytes: 1 }])).toBeUndefined();
 });
 
-test('the retries of a database trigger in config.json are a count, or 0 for the default', () => {
+test('the retries of a database trigger in config.json are a count, or absent for the default', () => {
   const read = (retries: unknown) => {
     const text = JSON.stringify({ triggers: [{ type: 'change', collection: 'orders', retries }] });
     return configIn([{ path: 'config.json', text, bytes: 1 }])?.changes?.[0]?.retries;
   };
+  expect(read(undefined)).toBeUndefined();
   expect(read(1)).toBe(1);
   for (const zero of [0, '0']) expect(read(zero)).toBe(0);
   for (const wrong of [-1, 1.5, 'none']) expect(() => read(wrong)).toThrow('retries');

@@ -18,17 +18,17 @@ const CLOSED_MAX: u64 = 20_000;
 /// Longer than a request can be delayed on its way.
 const CLOSED_LIFE: Duration = Duration::from_secs(600);
 
-pub(crate) struct FirstAttempts {
+pub(super) struct FirstAttempts {
     /// Bounded by the gateway's limit on requests and the runner's queues. Each sender is dropped when its attempt ends.
     running: Mutex<HashMap<String, watch::Sender<()>>>,
-    /// Calls that have a record or a later attempt.
+    /// Calls that have a later attempt.
     closed: Cache<String, ()>,
 }
 
 /// A running first attempt.
 pub(crate) struct FirstAttempt<'a> {
     all: &'a FirstAttempts,
-    key: &'a str,
+    key: String,
 }
 
 impl Default for FirstAttempts {
@@ -40,17 +40,17 @@ impl Default for FirstAttempts {
 
 impl FirstAttempts {
     /// `None` if this node has seen another attempt of the call.
-    pub(crate) fn begin<'a>(&'a self, key: &'a str) -> Option<FirstAttempt<'a>> {
+    pub(super) fn begin(&self, key: String) -> Option<FirstAttempt<'_>> {
         let mut running = self.running.lock();
-        if running.contains_key(key) || self.closed.contains_key(key) {
+        if running.contains_key(&key) || self.closed.contains_key(&key) {
             return None;
         }
-        running.insert(key.to_owned(), watch::Sender::new(()));
+        running.insert(key.clone(), watch::Sender::new(()));
         Some(FirstAttempt { all: self, key })
     }
 
     /// Prevents the first attempt from starting here, and waits for its end if it has started.
-    pub(crate) async fn close(&self, key: &str) {
+    pub(super) async fn close(&self, key: &str) {
         self.closed.insert(key.to_owned(), ());
         let running = self.running.lock().get(key).map(watch::Sender::subscribe);
         if let Some(mut running) = running {
@@ -63,18 +63,13 @@ impl FirstAttempt<'_> {
     /// Whether a later attempt waits for its outcome.
     pub(crate) fn is_awaited(&self) -> bool {
         let running = self.all.running.lock();
-        running.get(self.key).is_some_and(|ended| !ended.is_closed())
-    }
-
-    /// Ends an attempt whose outcome has been stored.
-    pub(crate) fn recorded(self) {
-        self.all.closed.insert(self.key.to_owned(), ());
+        running.get(&self.key).is_some_and(|ended| !ended.is_closed())
     }
 }
 
 impl Drop for FirstAttempt<'_> {
     fn drop(&mut self) {
-        self.all.running.lock().remove(self.key);
+        self.all.running.lock().remove(&self.key);
     }
 }
 
@@ -87,8 +82,8 @@ mod tests {
     #[tokio::test]
     async fn a_later_attempt_waits_for_the_first_or_prevents_it() {
         let attempts = FirstAttempts::default();
-        let first = attempts.begin("a").unwrap();
-        assert!(attempts.begin("a").is_none());
+        let first = attempts.begin("a".into()).unwrap();
+        assert!(attempts.begin("a".into()).is_none());
         assert!(!first.is_awaited());
         let mut later = Box::pin(attempts.close("a"));
         assert_eq!((&mut later).now_or_never(), None);
@@ -97,10 +92,8 @@ mod tests {
         later.await;
 
         attempts.close("overtaken").await;
-        assert!(attempts.begin("overtaken").is_none());
-        attempts.begin("written").unwrap().recorded();
-        assert!(attempts.begin("written").is_none());
-        drop(attempts.begin("read"));
-        assert!(attempts.begin("read").is_some());
+        assert!(attempts.begin("overtaken".into()).is_none());
+        drop(attempts.begin("read".into()));
+        assert!(attempts.begin("read".into()).is_some());
     }
 }
