@@ -9,7 +9,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Instant;
 
-use yunbase_base::call::{KeyDirectory, SecretKey};
+use yunbase_base::call::{Failure, KeyDirectory, SecretKey};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_router::Router;
@@ -58,5 +58,13 @@ impl KeyDirectory for Directory {
             // Without a quorum, nothing new can have been acknowledged either, as far as this node can determine.
             self.router.refresh_map(deadline).await;
         })
+    }
+
+    fn is_confirmed(&self) -> bool {
+        self.router.has_confirmed_map()
+    }
+
+    fn confirm(&self) -> Pin<Box<dyn Future<Output = Result<(), Failure>> + Send + '_>> {
+        Box::pin(self.router.confirm_map())
     }
 }

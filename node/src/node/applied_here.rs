@@ -1,7 +1,8 @@
-//! Holds back the reply to a write that changes access until this node acts on it.
+//! Holds back the reply to a write that changes access until it is in force: on all nodes if it changes the cluster map, and on this
+//! node if it changes a function.
 //!
 //! Requests are admitted by the cluster map and by the local copy of a function, which both follow the database
-//! asynchronously. Without this wait, a revoked key would still work on the node that has just confirmed its revocation.
+//! asynchronously. Without this wait, a revoked key would still work after its revocation was confirmed.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -23,10 +24,13 @@ use yunbase_router::Router;
 const IN_MAP: &[&str] =
     &[ALIASES, DELETED, ENVIRONMENTS, KEYS, PINNED_ALIASES, POLICIES, RESTORED, RESTORES, SETTINGS, TOKEN_SALTS];
 
+/// Those that other nodes must have first. Join tokens are read linearizably, and an open restore changes no access.
+const ON_ALL_NODES: &[&str] = &[ALIASES, DELETED, ENVIRONMENTS, KEYS, PINNED_ALIASES, POLICIES, RESTORED, TOKEN_SALTS];
+
 /// The collections of an environment that decide access and are read from the local replica.
 const IN_REPLICA: &[&str] = &[FUNCTIONS, PATHS];
 
-/// An executor whose successful writes are in force on this node.
+/// An executor whose successful writes are in force.
 pub(super) struct AppliedHere {
     pub(super) inner: Arc<dyn Execute>,
     pub(super) router: Arc<Router>,
@@ -40,12 +44,17 @@ impl Execute for AppliedHere {
         }
         let (inner, router) = (self.inner.clone(), self.router.clone());
         let (env, deadline, id) = (call.env.clone(), call.deadline, call.request_id.clone());
+        let is_published = is_cluster && writes_to(&call.op, ON_ALL_NODES);
         Box::pin(async move {
             let reply = inner.execute(call).await?;
+            let committed = Instant::now();
             let is_applied = match is_cluster {
                 true => router.refresh_map(deadline).await,
                 false => wait_for_replica(&*inner, env, deadline, id).await,
             };
+            if is_applied && is_published {
+                router.publish_map(committed).await;
+            }
             is_applied.then_some(reply).ok_or_else(not_applied)
         })
     }

@@ -7,8 +7,9 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::Request;
 use axum::response::Response;
+use yunbase_base::call::KeyDirectory;
 use yunbase_base::fitness::Fitness;
-use yunbase_gateway::{Backends, FunctionHosts, OverloadControl, no_store_by_default};
+use yunbase_gateway::{Backends, FunctionHosts, OverloadControl, no_store_by_default, refuse_unserved};
 use yunbase_net::compression::Gzip;
 use yunbase_net::head::PublicUrl;
 use yunbase_net::middleware::{self, Next};
@@ -77,6 +78,7 @@ impl Entrance {
 /// Decides whether and when this node serves a request for the routes of apps. It follows CORS, so that a page can read a refusal.
 pub(super) struct Admission {
     pub(super) fitness: Fitness,
+    pub(super) keys: Arc<dyn KeyDirectory>,
     pub(super) overload: Arc<OverloadControl>,
     pub(super) needs: Needs,
 }
@@ -91,9 +93,25 @@ impl Admission {
         if let Some(refusal) = relay::refusal_when_withdrawn(&self.fitness, &request) {
             return refusal;
         }
+        if let Err(failure) = self.keys.until_confirmed().await {
+            return refuse_unserved(&request.into_parts().0, failure);
+        }
         self.needs.add_to(&mut request);
         self.overload.serve(request, next).await
     }
+}
+
+/// Keeps the requests of S3 tools from being decided by an outdated cluster map.
+pub(super) fn around_s3(keys: Arc<dyn KeyDirectory>, routes: Router) -> Router {
+    middleware::around(routes, move |request, next| {
+        let keys = keys.clone();
+        async move {
+            match keys.until_confirmed().await {
+                Ok(()) => next.run(request).await,
+                Err(failure) => yunbase_s3::refuse_unserved(failure),
+            }
+        }
+    })
 }
 
 /// What the gateway's handlers take from the extensions of a request.

@@ -55,7 +55,7 @@ use yunbase_s3::S3Service;
 use yunbase_sites::SiteServer;
 use yunbase_upstreams::Upstreams;
 
-use super::entrance::{Admission, Entrance, Needs, with_response_defaults};
+use super::entrance::{Admission, Entrance, Needs, around_s3, with_response_defaults};
 use super::hold::{self, Gate};
 use super::ports::Ports;
 use super::replication::Replication;
@@ -111,7 +111,8 @@ pub(super) fn serve(node: &Replication, services: &Services, ports: Ports) -> an
         let mut port = port("s3");
         port.limits.header_bytes_max = S3_READ_BYTES_MAX;
         let gate = gate(node, |_, failure| s3::refuse_unserved(failure));
-        jobs.push(serve("s3-port", listener, gate.around(s3::router_with_cors(service, &config.cors_origins)), port));
+        let routes = around_s3(services.keys.clone(), s3::router_with_cors(service, &config.cors_origins));
+        jobs.push(serve("s3-port", listener, gate.around(routes), port));
     }
     if let Some(listener) = ports.metrics {
         let port = Port { connections: Connections::new(METRICS_CONNECTIONS_MAX, 0), tls: None, ..port("metrics") };
@@ -152,7 +153,7 @@ fn routes(node: &Replication, services: &Services, monitoring: axum::Router) -> 
     let needs = Needs { backends, wechat: services.wechat.clone() };
     let inside = gateway::with_named_errors(wechat.routes.clone());
     services.inside.open(needs.clone().around(inside, public_url(node)));
-    let admission = Admission { fitness: node.map.fitness().clone(), overload, needs };
+    let admission = Admission { fitness: node.map.fitness().clone(), keys: services.keys.clone(), overload, needs };
     let (sites, sites_grpc) = sites::start(node, services, authenticator.clone(), thumbnails.clone());
     let admitted = admission.around(wechat.routes.merge(services.realtime.routes()));
     let for_apps = for_apps(node, services, admitted, sites, members.clone());

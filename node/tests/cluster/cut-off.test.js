@@ -1,5 +1,5 @@
 'use strict';
-// A node that cannot reach its peers does not know which functions they have deleted or restricted.
+// A node that cannot reach its peers does not know which functions and keys they have deleted or restricted.
 
 const assert = require('node:assert/strict');
 const { once } = require('node:events');
@@ -12,7 +12,7 @@ const { Site } = require('../lib/operator');
 
 const PORT = 29600;
 
-test('a node without a quorum serves the site, but runs no function', async (t) => {
+test('a node without a quorum serves the site and its status, but neither functions nor documents', async (t) => {
   const site = new Site(PORT, { groups: 2, request_timeout_ms: 6000 });
   t.after(() => Promise.all(site.nodes.map(({ server }) => server.kill())));
   await site.startThree();
@@ -43,6 +43,13 @@ test('a node without a quorum serves the site, but runs no function', async (t) 
   await retry(async () => assert.match(await send('GET', '/readyz'), /^503/));
   assert.equal(await send('GET', '/', ownHost), '200 home');
   await everyCallMatches(/^50\d .*SERVER_TIMEOUT/);
+  const headers = { authorization: `Bearer ${site.secretId}.${site.secretKey}`, 'content-type': 'application/json' };
+  const rpc = (method, body) => fetch(`${site.url}/yunbase.v1.${method}`, { method: 'POST', headers, body: JSON.stringify(body) });
+  await retry(async () => {
+    const stale = await rpc('Data/Execute', { env: site.env, listCollections: {}, readLevel: 'STALE' });
+    assert.match(await stale.text(), /cannot verify keys/);
+  });
+  assert.equal((await rpc('Cluster/Status', {})).status, 200);
 
   signalPeers('SIGCONT');
   await retry(() => everyCallMatches(/^200 .*ran/));

@@ -10,9 +10,8 @@
 //    running, and reads after an outside server has answered it.
 // 4. The earlier version of a function, or a deleted one, does not run on the node that confirmed the change, and after 2 seconds on
 //    no node (security.md; architecture.md, "Overview").
-// 5. The earlier invoke rule or list of `callers` does not apply on the node that confirmed the change. The others follow after the
-//    replication delay (security.md; policies.md), which has no limit. So each must arrive, and its process must not go back. That is
-//    also all that is asked for a function that is closed because it sends sign-in codes.
+// 5. The earlier invoke rule or list of `callers` applies on no node (security.md). That a function is closed because it sends
+//    sign-in codes must only arrive on each node, whose process must not go back.
 // 6. A node that has been cut off for 2 seconds accepts no call (security.md).
 // 7. A restore is such a change of all that it takes back (restoring.md, "What a restore keeps"), and a move changes nothing.
 // 8. If the nested call of an answered first attempt wrote, later attempts get its result and do not run (function-runtime.md,

@@ -36,7 +36,7 @@ async fn until_readiness_is(status: u16, url: &str) {
 }
 
 /// Steps: the peers of a node stand still, and it says that it is not ready; who knows another node is sent on with nothing done; a
-/// stale read is served; who knows no other node waits, and is served when the peers go on.
+/// stale read is refused too, because its key may have been deleted; who knows no other node waits, and is served when the peers go on.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn t55_a_node_that_is_cut_off_sends_on_who_has_somewhere_to_go() {
     let cluster = Cluster::start(3, 20_200);
@@ -73,8 +73,9 @@ async fn t55_a_node_that_is_cut_off_sends_on_who_has_somewhere_to_go() {
     };
     let refused = over_http();
     assert!(refused.contains("SERVER_TIMEOUT") && refused.contains("use another node"), "{refused}");
-    let stale = things(&mobile.with_read_level(ReadLevel::Stale));
-    assert!(stale.get(1).await.unwrap().is_some());
+    let stale = things(&mobile.with_deadline(Duration::from_secs(2)).with_read_level(ReadLevel::Stale));
+    let refused = stale.get(1).await.unwrap_err();
+    assert!(refused.message().contains("use another node"), "{refused}");
 
     signal_peers(Signal::SIGCONT);
     waiting.await.unwrap().unwrap();

@@ -332,6 +332,18 @@ pub trait KeyDirectory: Send + Sync + 'static {
     fn catch_up(&self, _deadline: Instant) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
         Box::pin(std::future::ready(()))
     }
+
+    /// Whether the answers reflect every revocation that has been acknowledged. If not, [`Self::confirm`] must precede them.
+    fn is_confirmed(&self) -> bool {
+        true
+    }
+
+    /// Learns of every revocation that was acknowledged before the call. It waits through an election, and fails retryably if this
+    /// node reaches no majority.
+    fn confirm(&self) -> Pin<Box<dyn Future<Output = Result<(), Failure>> + Send + '_>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
     /// The environment that `name` is an alias of, for a caller whose credentials are limited to `own`.
     fn resolve_alias(&self, _name: &str, _own: Option<&str>) -> Option<String> {
         None
@@ -349,6 +361,13 @@ pub trait KeyDirectory: Send + Sync + 'static {
     /// What a request means that names no environment: the only one there is, else `None`.
     fn only_env(&self) -> Option<String> {
         None
+    }
+}
+
+impl dyn KeyDirectory {
+    /// Returns once the directory may decide a request that has arrived. That costs a healthy node one reading of the clock.
+    pub async fn until_confirmed(&self) -> Result<(), Failure> {
+        if self.is_confirmed() { Ok(()) } else { self.confirm().await }
     }
 }
 

@@ -22,6 +22,7 @@ mod handle;
 pub mod leader_hints;
 mod leadership;
 pub mod maintenance;
+mod map_lease;
 mod map_sync;
 mod notes;
 mod outcome;
@@ -74,6 +75,7 @@ pub struct Router {
     map: SharedMap,
     /// When the last confirmed copy of another node's map began. Locked during a copy.
     map_copied_at: tokio::sync::Mutex<Option<Instant>>,
+    map_lease: map_lease::MapLease,
     groups: RwLock<HashMap<GroupId, Arc<GroupRuntime>>>,
     contacts: RwLock<HashMap<GroupId, Arc<Contact>>>,
     forward: ForwardPool,
@@ -98,6 +100,7 @@ impl Router {
             node_id,
             map,
             map_copied_at: tokio::sync::Mutex::default(),
+            map_lease: map_lease::MapLease::new(Instant::now()),
             groups: RwLock::default(),
             contacts: RwLock::default(),
             forward,

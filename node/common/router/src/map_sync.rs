@@ -14,10 +14,10 @@ use yunbase_consensus::{Barrier, GroupId};
 use yunbase_docdb_core::{Database, Position};
 
 use crate::Router;
-use crate::forward::codec::{ForwardBody, ForwardResponse};
+use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse};
 use crate::outcome::unknown;
 
-const CLUSTER: GroupId = GroupId(0);
+pub(crate) const CLUSTER: GroupId = GroupId(0);
 /// A replica that takes longer to catch up is considered to lag.
 const BARRIER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Longest wait for other nodes, including their own barriers.
@@ -27,44 +27,44 @@ impl Router {
     /// Loads everything that the cluster has acknowledged into the map. Returns `false` if that fails by `deadline`.
     pub async fn refresh_map(&self, deadline: Instant) -> bool {
         let soon = deadline.min(Instant::now() + BARRIER_TIMEOUT);
-        if self.reload_map(soon).await {
+        if self.reload_map(Barrier::Quorum, soon).await {
             return true;
         }
         tokio::select! {
-            true = self.reload_map(deadline) => true,
+            true = self.reload_map(Barrier::Quorum, deadline) => true,
             Ok(true) = tokio::time::timeout_at(deadline.into(), self.copy_map()) => true,
             else => false,
         }
     }
 
-    /// Copies the map from other nodes if the local replica lags. Call it periodically.
+    /// Renews the lease of the map, from other nodes if the local replica lags. Call it periodically.
     pub async fn sync_map(&self) {
-        if self.map.get().nodes.len() > 1 && !self.has_current_replica(Barrier::Lease).await {
+        if !self.is_only_member() && !self.reload_map(Barrier::Lease, Instant::now() + BARRIER_TIMEOUT).await {
             self.copy_map().await;
         }
     }
 
-    async fn has_current_replica(&self, barrier: Barrier) -> bool {
-        let Some(local) = self.group(CLUSTER) else {
-            return false;
-        };
-        let deadline = tokio::time::Instant::now() + BARRIER_TIMEOUT;
-        let passed = local.group().read_barrier_by(barrier, deadline).await;
-        passed.is_ok()
-    }
-
     /// Loads the map from the local replica. Returns `false` if that has not caught up by `deadline`.
-    async fn reload_map(&self, deadline: Instant) -> bool {
-        let Some(local) = self.group(CLUSTER) else {
+    async fn reload_map(&self, barrier: Barrier, deadline: Instant) -> bool {
+        let (Some(local), began) = (self.group(CLUSTER), Instant::now()) else {
             return false;
         };
-        if local.group().read_barrier(deadline.into()).await.is_err() {
+        if local.group().read_barrier_by(barrier, deadline.into()).await.is_err() {
             return false;
         }
-        // Other callers may rely on this reload, so it must finish even if this request is dropped.
-        let (database, map) = (local.database().clone(), self.map.clone());
-        let reload = tokio::spawn(async move { refresh::refresh(&database, &map).await });
-        reload.await.is_ok()
+        let Ok(position) = local.database().last_change() else {
+            return false;
+        };
+        if self.map.position() < position {
+            // Other callers may rely on this reload, so it must finish even if this request is dropped.
+            let (database, map) = (local.database().clone(), self.map.clone());
+            let _ = tokio::spawn(async move { refresh::refresh(&database, &map).await }).await;
+        }
+        let is_current = self.map.position() >= position;
+        if is_current {
+            self.map_lease.renew(began);
+        }
+        is_current
     }
 
     /// Installs the newer maps of other nodes. Returns whether a majority has confirmed one as current. Callers that
@@ -76,7 +76,7 @@ impl Router {
             return true;
         }
         let (began, map) = (Instant::now(), self.map.get());
-        let request = self.request(CLUSTER, "", ForwardBody::Map { after: self.map.position() }, None, "");
+        let request = self.map_request();
         let mut responses = FuturesUnordered::new();
         for &node in map.nodes.keys().filter(|&&node| node != self.node_id) {
             responses.push(self.ask_node(node, &request, began + COPY_TIMEOUT));
@@ -91,10 +91,15 @@ impl Router {
                 tracing::warn!(reason, "failed to read the cluster map of another node");
             } else if is_confirmed {
                 *copied_at = Some(began);
+                self.map_lease.renew(began);
                 return true;
             }
         }
         false
+    }
+
+    pub(crate) fn map_request(&self) -> ForwardRequest {
+        self.request(CLUSTER, "", ForwardBody::Map { after: self.map.position() }, None, "")
     }
 
     async fn install_map(&self, documents: MapDocuments) -> Result<(), String> {
@@ -104,8 +109,9 @@ impl Router {
     }
 
     /// Answers a node whose map is at `after`. Followers answer too, because that node may not reach the leader.
+    /// A confirmed answer also says that this node's own map is current.
     pub(crate) async fn serve_map(&self, after: Position) -> ForwardResponse {
-        let is_confirmed = self.has_current_replica(Barrier::Quorum).await;
+        let is_confirmed = self.reload_map(Barrier::Quorum, Instant::now() + BARRIER_TIMEOUT).await;
         let Some(local) = self.group(CLUSTER).filter(|local| local.is_replica()) else {
             return ForwardResponse::NotLeader { leader: None };
         };

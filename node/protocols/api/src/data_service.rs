@@ -105,6 +105,16 @@ impl DataService {
         let timeout = if wanted.is_zero() { self.timeout_max } else { wanted.min(self.timeout_max) };
         let deadline = Instant::now() + timeout;
         let keys = self.authenticator.keys();
+        let contact = match request.has_other_nodes {
+            true => self.leaders.contact(&request.env),
+            false => None,
+        };
+        if !keys.is_confirmed() {
+            match &contact {
+                Some(contact) => contact.unless_lost(Retry::Safe, || keys.confirm()).await?,
+                None => keys.confirm().await?,
+            }
+        }
         if !keys.has_env(&request.env) {
             keys.catch_up(deadline).await;
         }
@@ -118,10 +128,6 @@ impl DataService {
                 Retry::Never,
             )
         })?;
-        let contact = match request.has_other_nodes {
-            true => self.leaders.contact(&request.env),
-            false => None,
-        };
         match wire::decode_op(op)? {
             wire::DecodedOp::OpenSession => {
                 let place = Place::Environment(&request.env);
@@ -139,7 +145,7 @@ impl DataService {
                     session: request.session,
                     sequence: request.sequence,
                 });
-                // Stale reads must work while the node is partitioned.
+                // A stale read needs no majority of the environment's group.
                 let needs_majority = !op.is_read() || read_level != ReadLevel::Stale;
                 let if_broken_off = match op.is_read() {
                     true => Retry::Safe,

@@ -108,8 +108,24 @@ impl Authenticator {
 
     /// Who makes a call of `method`. A key that this node has not heard of yet gets a second look.
     pub fn admit<'a>(&'a self, request: &'a dyn Incoming, method: &'a str) -> BoxFuture<'a, Result<Admitted, Status>> {
+        self.admit_for(request, method, false)
+    }
+
+    /// The owner needs the status most when there is no majority, so the last known keys then admit a call that `is_status`.
+    fn admit_for<'a>(
+        &'a self,
+        request: &'a dyn Incoming,
+        method: &'a str,
+        is_status: bool,
+    ) -> BoxFuture<'a, Result<Admitted, Status>> {
         let (metadata, address) = request.head();
         Box::pin(async move {
+            let confirmed = self.keys.until_confirmed();
+            if is_status {
+                drop(tokio::time::timeout(CATCH_UP_TIMEOUT, confirmed).await);
+            } else {
+                confirmed.await.map_err(|failure| yunbase_net::status::status_of(failure, ""))?;
+            }
             if let Some(token) = operator_token(metadata) {
                 let operator = self.operators.authenticate(token).await.map_err(|error| not_admitted(&error))?;
                 return Ok(Admitted {
@@ -137,7 +153,7 @@ impl Authenticator {
                 admitted.access = Access::Operator(operator.map_err(Lapse::from)?);
             }
             Access::Key { id, .. } => {
-                lease::key_in_force(&*self.keys, id).await?;
+                lease::key_in_force(&self.keys, id).await?;
             }
             Access::User => {}
         }
@@ -166,7 +182,7 @@ impl Authenticator {
         action: Action,
         place: Place<'a>,
     ) -> BoxFuture<'a, Result<(Admitted, Origin), Status>> {
-        let admitting = self.admit(request, method);
+        let admitting = self.admit_for(request, method, action == Action::ClusterView);
         Box::pin(async move {
             // Another node may have created it a moment ago.
             if matches!(place, Place::Environment(env) if !self.keys.has_env(env)) {

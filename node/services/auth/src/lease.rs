@@ -181,14 +181,16 @@ impl Leases {
 }
 
 /// The key with this id, unless it has been revoked or has expired.
-pub(crate) async fn key_in_force(keys: &dyn KeyDirectory, id: &str) -> Result<SecretKey, Lapse> {
+pub(crate) async fn key_in_force(keys: &Arc<dyn KeyDirectory>, id: &str) -> Result<SecretKey, Lapse> {
+    let confirmed = keys.until_confirmed().await;
     let mut key = keys.find(id);
     if key.is_none() {
         keys.catch_up(Instant::now() + CATCH_UP_TIMEOUT).await;
         key = keys.find(id);
     }
-    key.filter(|key| key.in_force(now_ms()))
-        .ok_or_else(|| ended(ErrorCode::InvalidAccessToken, "the key has been revoked"))
+    let key = key.filter(|key| key.in_force(now_ms()));
+    let key = key.ok_or_else(|| ended(ErrorCode::InvalidAccessToken, "the key has been revoked"))?;
+    confirmed.map(|()| key).map_err(Lapse::Unknown)
 }
 
 fn env_deleted(env: &str) -> Lapse {
@@ -227,7 +229,7 @@ impl Lease {
         self
     }
 
-    /// Whether the lease is valid at this moment. Sessions are read linearizably, and keys from this node's cluster map.
+    /// Whether the lease is valid at this moment. Sessions are read linearizably, and keys from this node's confirmed cluster map.
     pub async fn check(&self) -> Result<(), Lapse> {
         self.check_env()?;
         self.check_holder().await?;
@@ -263,7 +265,7 @@ impl Lease {
                 return is_same.then_some(()).ok_or_else(app_secret_revoked);
             }
             Holder::Key(id) => {
-                let SecretKey { id, env, .. } = key_in_force(&*leases.keys, id).await?;
+                let SecretKey { id, env, .. } = key_in_force(&leases.keys, id).await?;
                 Access::Key { id, env }
             }
             Holder::Operator { name, session } => {

@@ -19,6 +19,8 @@ use crate::{event, message};
 
 /// Closes a socket whose session or key has ended. Clients do not reconnect after this code.
 pub(crate) const CLOSE_SIGNED_OUT: (u16, &str) = (3050, "signed out");
+/// Clients reconnect after this code, and resume their watches.
+const CLOSE_UNCONFIRMED: (u16, &str) = (1012, "the node cannot verify the key");
 
 /// The secret key that opened a watch. The end of a user's session is in the change log that the watch follows, but the
 /// revocation of a key is not, so the key is looked up before events are sent.
@@ -69,6 +71,11 @@ impl Watch {
     fn is_revoked(&self) -> bool {
         let key = self.key.get();
         key.is_some_and(|key| key.directory.find(&key.id).is_none())
+    }
+
+    /// Whether this node may have missed the revocation of the key.
+    fn may_be_revoked(&self) -> bool {
+        self.key.get().is_some_and(|key| !key.directory.is_confirmed())
     }
 
     /// Number of the last event that was queued.
@@ -219,9 +226,9 @@ impl Outbox {
         }
         match self.pop(&mut queue)? {
             Item::Text(text) => Some(Next::Send(text)),
-            Item::Events { watch, .. } if watch.is_revoked() => {
+            Item::Events { watch, .. } if watch.may_be_revoked() || watch.is_revoked() => {
                 drop(queue);
-                let (code, reason) = CLOSE_SIGNED_OUT;
+                let (code, reason) = if watch.is_revoked() { CLOSE_SIGNED_OUT } else { CLOSE_UNCONFIRMED };
                 self.close(code, reason);
                 Some(Next::Close(code, reason))
             }

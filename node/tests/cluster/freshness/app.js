@@ -329,7 +329,7 @@ class App {
 
   /** @returns {Fact} */
   #invoke() {
-    const history = new History(Infinity);
+    const history = new History(0);
     return {
       name: 'invoke rule',
       history,
@@ -343,7 +343,7 @@ class App {
 
   /** @returns {Fact} */
   #callers() {
-    const history = new History(Infinity);
+    const history = new History(0);
     return {
       name: 'callers',
       history,

@@ -175,7 +175,7 @@ pub enum ForwardResponse {
     ScanHint(Option<Hint>),
     /// The cluster map.
     Map {
-        /// Whether the sender had every change that was acknowledged before the request.
+        /// Whether the sender and its map had every change that was acknowledged before the request.
         is_confirmed: bool,
         /// `None` unless it is newer than the map of the node that asked.
         newer: Option<MapDocuments>,

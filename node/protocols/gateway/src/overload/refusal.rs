@@ -121,7 +121,7 @@ pub fn refuse_unserved(parts: &Parts, failure: Failure) -> Response {
         *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
     }
     let headers = response.headers_mut();
-    headers.insert(relay::REFUSED, HeaderValue::from_static("upgrade"));
+    headers.insert(relay::REFUSED, HeaderValue::from_static("unavailable"));
     headers.insert(header::RETRY_AFTER, HeaderValue::from_static(super::RETRY_AFTER_S));
     response
 }
