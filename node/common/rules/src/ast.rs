@@ -42,7 +42,7 @@ impl Span {
 /// What a part of an expression is.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Kind {
-    /// `1`, `'text'`, `true`, `null`
+    /// `1`, `'text'`, `true`, `null`, `undefined`
     Literal(Bson),
     /// `[a, b]`
     List(Vec<Expr>),

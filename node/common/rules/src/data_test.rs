@@ -4,7 +4,7 @@ use bson::doc;
 
 use crate::attempts_test::code;
 use crate::refusal::DENIED;
-use crate::testing::{World, insert, update, upsert, user};
+use crate::testing::{World, insert, set, update, upsert, user};
 
 #[test]
 fn request_data_is_what_a_write_brings() {
@@ -101,4 +101,42 @@ fn the_result_of_a_positional_update_must_satisfy_the_rule() {
     replace("you").expect("updated");
     let expected = doc! { "_id": 1, "members": ["other", "me"] };
     assert_eq!(world.all("c"), [expected]);
+}
+
+#[test]
+fn a_field_that_must_be_undefined_cannot_be_erased() {
+    for rule in [
+        "request.data.bill.fee == undefined",
+        "undefined == request.data.bill.fee",
+        "!(request.data.bill.fee != undefined)",
+        "request.data.bill.fee in [undefined, 7]",
+        "doc.bill.fee == request.data.bill.fee || request.data.bill.fee == undefined",
+    ] {
+        let stored = [doc! { "_id": 1, "bill": { "fee": 5 } }, doc! { "_id": 2 }];
+        let world = World::with("c", &doc! { "mode": "CUSTOM", "rule": { "update": rule } }, &stored);
+        let me = user("me");
+        let erasures = |id: i32| {
+            [
+                update("c", doc! { "_id": id }, doc! { "$set": { "bill.fee": null } }),
+                update("c", doc! { "_id": id }, doc! { "$set": { "bill": { "note": "x" } } }),
+                upsert("c", doc! { "_id": id }, doc! { "$set": { "bill": null } }),
+                set("c", doc! { "_id": id }, doc! { "state": "x" }),
+            ]
+        };
+        for (erasing, harmless) in erasures(1).into_iter().zip(erasures(2)) {
+            assert_eq!(code(world.run_as(&me, erasing)), DENIED, "{rule}");
+            world.run_as(&me, harmless).expect("it has no fee");
+        }
+        world.run_as(&me, update("c", doc! { "_id": 1 }, doc! { "$set": { "bill.note": "x" } })).expect("updated");
+        assert_eq!(world.all("c")[0], doc! { "_id": 1, "bill": { "fee": 5, "note": "x" } }, "{rule}");
+    }
+}
+
+#[test]
+fn null_permits_only_a_write_of_null() {
+    let rule = doc! { "update": "request.data.helper == null" };
+    let world = World::with("c", &doc! { "mode": "CUSTOM", "rule": rule }, &[doc! { "_id": 1, "helper": "you" }]);
+    let me = user("me");
+    assert_eq!(code(world.run_as(&me, set("c", doc! { "_id": 1 }, doc! { "state": "x" }))), DENIED);
+    world.run_as(&me, update("c", doc! { "_id": 1 }, doc! { "$set": { "helper": null } })).expect("cleared");
 }

@@ -396,7 +396,7 @@ impl<'a> Judge<'a> {
             check_update_for(&update.update, &filter)?;
         }
         let changes = if update.replace { Changes::default() } else { changes_of(&update.update)? };
-        let data = if update.replace { Data::Document(&update.update) } else { Data::Update(&changes) };
+        let data = if update.replace { Data::Replacement(&update.update) } else { Data::Update(&changes) };
         guard.keep = vec![OWNER.to_owned()];
         if update.upsert {
             self.upsert(&filter, &update, data, guard).await?;
@@ -521,7 +521,7 @@ fn inserted_by(filter: &RawDocument, update: &UpdateOp, asker: Principal<'_>) ->
 /// `request.data` of an update by operators.
 fn changes_of(update: &RawDocument) -> Result<Changes, Failure> {
     let mut set = Document::new();
-    let mut others = Vec::new();
+    let (mut replaced, mut others) = (Vec::new(), Vec::new());
     for element in update.iter() {
         // Every `$set`: BSON may repeat a name, and the database carries out all of them.
         let (name, operand) = element.map_err(malformed)?;
@@ -536,6 +536,7 @@ fn changes_of(update: &RawDocument) -> Result<Changes, Failure> {
                 ("$set", value) if !is_positional => {
                     let value = Bson::try_from(value).map_err(malformed)?;
                     nest(&mut set, path.as_str(), value);
+                    replaced.push(path.as_str().to_owned());
                 }
                 // Only of a new document, which rules see as a whole.
                 ("$setOnInsert", _) => {}
@@ -548,7 +549,7 @@ fn changes_of(update: &RawDocument) -> Result<Changes, Failure> {
             }
         }
     }
-    Ok(Changes { set: to_raw(&set)?, others })
+    Ok(Changes { set: to_raw(&set)?, replaced, others })
 }
 
 fn nest(data: &mut Document, path: &str, value: Bson) {

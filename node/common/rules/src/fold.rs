@@ -48,6 +48,8 @@ pub enum Data<'a> {
     Nothing,
     /// The whole new document.
     Document(&'a RawDocument),
+    /// The whole document that takes the place of another.
+    Replacement(&'a RawDocument),
     /// Changes of a document that stays.
     Update(&'a Changes),
 }
@@ -57,6 +59,8 @@ pub enum Data<'a> {
 pub struct Changes {
     /// What it sets, nested where its paths are dotted.
     pub set: RawDocumentBuf,
+    /// The paths that it sets. Whatever was at or below them is replaced.
+    pub replaced: Vec<String>,
     /// Positional paths, and paths that other operators change: only the database knows the result.
     pub others: Vec<String>,
 }
@@ -66,6 +70,14 @@ impl Changes {
     fn other_at(&self, path: &[String]) -> Option<&String> {
         let meets = |other: &&String| other.split('.').zip(path).all(|(part, of)| part == of || part.starts_with('$'));
         self.others.iter().find(meets)
+    }
+
+    /// Whether it sets `path`, or a value around it.
+    fn replaces(&self, path: &[String]) -> bool {
+        self.replaced.iter().any(|replaced| {
+            let mut parts = path.iter();
+            replaced.split('.').all(|part| parts.next().is_some_and(|of| part == of))
+        })
     }
 }
 
@@ -175,10 +187,29 @@ impl<'a> Folder<'a> {
                 Condition::any(folded)
             }
             Kind::Compare(comparison, left, right) => {
-                let (left, right) = (self.value(left)?, self.value(right)?);
-                compare(*comparison, left, right, expr.span)
+                let values = (self.value(left)?, self.value(right)?);
+                let condition = compare(*comparison, values.0, values.1, expr.span);
+                let (left, right) = if matches!(right.kind, Kind::Data(_)) { (right, left) } else { (left, right) };
+                let others = std::slice::from_ref(&**right);
+                match (comparison, self.is_negated) {
+                    (Comparison::Equal, false) => {
+                        Condition::all([condition, self.erases_nothing(left, others, expr.span)?])
+                    }
+                    (Comparison::NotEqual, true) => {
+                        Condition::any([condition, self.erases_nothing(left, others, expr.span)?.negated()])
+                    }
+                    _ => condition,
+                }
             }
-            Kind::In(item, list) => self.contained(item, list, expr.span)?,
+            Kind::In(item, list) => {
+                let condition = self.contained(item, list, expr.span)?;
+                match &list.kind {
+                    Kind::List(members) if !self.is_negated => {
+                        Condition::all([condition, self.erases_nothing(item, members, expr.span)?])
+                    }
+                    _ => condition,
+                }
+            }
             // A bare value is a condition that holds for `true` alone.
             _ => {
                 let value = self.value(expr)?;
@@ -186,6 +217,34 @@ impl<'a> Folder<'a> {
                 compare(Comparison::Equal, value, truth, expr.span)
             }
         })
+    }
+
+    /// What must also hold for `data` to equal `undefined` or `null` among `others`. Such a rule lets a write pass that leaves
+    /// the field alone, so a write that erases the field passes only if the document has no value there. Only `null` also
+    /// permits a write that sets the field to null.
+    fn erases_nothing(&mut self, data: &Expr, others: &[Expr], span: Span) -> Result<Condition, Stop> {
+        let (path, written) = match (&data.kind, self.scope.data) {
+            (Kind::Data(path), Data::Replacement(document)) => (path, document),
+            (Kind::Data(path), Data::Update(changes)) if changes.replaces(path) => (path, &*changes.set),
+            _ => return Ok(Condition::Always),
+        };
+        let has = |literal: Bson| others.iter().any(|other| matches!(&other.kind, Kind::Literal(it) if *it == literal));
+        let is_permitted = match find(RawBsonRef::Document(written), path.iter().map(String::as_str)) {
+            Ok(Some(RawBsonRef::Null | RawBsonRef::Undefined)) => has(Bson::Null) || !has(Bson::Undefined),
+            Ok(None) => !has(Bson::Null) && !has(Bson::Undefined),
+            Ok(Some(_)) | Err(Lost) => true,
+        };
+        if is_permitted {
+            return Ok(Condition::Always);
+        }
+        // A condition cannot lead into an array, so it tests the array.
+        let fields = path.iter().take_while(|part| part.parse::<usize>().is_err());
+        let path = fields.map(String::as_str).collect::<Vec<_>>().join(".");
+        if path.is_empty() {
+            return Ok(Condition::Never);
+        }
+        let stored = self.value(&Expr { kind: Kind::Doc(path), span })?;
+        Ok(compare(Comparison::Equal, stored, Value::Known(Bson::Null), span))
     }
 
     fn contained(&mut self, item: &Expr, list: &Expr, span: Span) -> Result<Condition, Stop> {
@@ -211,6 +270,7 @@ impl<'a> Folder<'a> {
 
     pub(super) fn value(&mut self, expr: &Expr) -> Result<Value, Stop> {
         Ok(match &expr.kind {
+            Kind::Literal(Bson::Undefined) => Value::Known(Bson::Null),
             Kind::Literal(literal) => Value::Known(literal.clone()),
             Kind::List(members) => {
                 let mut values = Vec::with_capacity(members.len());
@@ -253,7 +313,7 @@ impl<'a> Folder<'a> {
     fn data(&self, path: &[String]) -> Result<Value, Stop> {
         let document = match self.scope.data {
             Data::Nothing => return Ok(Value::Known(Bson::Null)),
-            Data::Document(document) => document,
+            Data::Document(document) | Data::Replacement(document) => document,
             Data::Update(changes) => {
                 if !path.is_empty()
                     && let Some(other) = changes.other_at(path)
@@ -351,24 +411,33 @@ impl<'a> Folder<'a> {
 
 /// The value at a path: null where nothing is, lost behind an array.
 fn at<'p>(value: RawBsonRef<'_>, path: impl Iterator<Item = &'p str>) -> Value {
-    let mut value = value;
-    for part in path {
-        value = match value {
-            RawBsonRef::Document(document) => match document.get(part) {
-                Ok(Some(inner)) => inner,
-                Ok(None) => return Value::Known(Bson::Null),
-                Err(_) => return Value::Lost,
-            },
-            // Paths in the document itself have no numbers.
-            RawBsonRef::Array(array) => match part.parse().map(|index| array.get(index)) {
-                Ok(Ok(Some(element))) => element,
-                Ok(Ok(None)) => return Value::Known(Bson::Null),
-                _ => return Value::Lost,
-            },
-            _ => return Value::Known(Bson::Null),
-        };
+    match find(value, path) {
+        Ok(Some(value)) => Bson::try_from(value).map_or(Value::Lost, Value::Known),
+        Ok(None) => Value::Known(Bson::Null),
+        Err(Lost) => Value::Lost,
     }
-    Bson::try_from(value).map_or(Value::Lost, Value::Known)
+}
+
+/// A path leads behind an array, or through malformed data.
+struct Lost;
+
+fn find<'v, 'p>(
+    mut value: RawBsonRef<'v>,
+    path: impl Iterator<Item = &'p str>,
+) -> Result<Option<RawBsonRef<'v>>, Lost> {
+    for part in path {
+        let inner = match value {
+            RawBsonRef::Document(document) => document.get(part),
+            // Paths in the document itself have no numbers.
+            RawBsonRef::Array(array) => array.get(part.parse().map_err(|_| Lost)?),
+            _ => Ok(None),
+        };
+        let Some(inner) = inner.map_err(|_| Lost)? else {
+            return Ok(None);
+        };
+        value = inner;
+    }
+    Ok(Some(value))
 }
 
 fn test(path: String, check: Check, span: Span) -> Condition {

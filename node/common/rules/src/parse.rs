@@ -296,7 +296,8 @@ impl Parser {
         let kind = match name {
             "true" => Kind::Literal(Bson::Boolean(true)),
             "false" => Kind::Literal(Bson::Boolean(false)),
-            "null" | "undefined" => Kind::Literal(Bson::Null),
+            "null" => Kind::Literal(Bson::Null),
+            "undefined" => Kind::Literal(Bson::Undefined),
             "now" => Kind::Now,
             "auth" => self.auth()?,
             "request" => self.request()?,

@@ -11,7 +11,7 @@ use crate::access::{Action, Permission, Rules};
 use crate::ast::{Expr, Expression, Kind};
 use crate::condition::Condition;
 use crate::enforce::{Documents, Principal};
-use crate::fold::{Data, Fetched, Folder, Scope, Stop, Subject, Value};
+use crate::fold::{Changes, Data, Fetched, Folder, Scope, Stop, Subject, Value};
 use crate::limits::{EXPLAINED_VALUE_BYTES_MAX, REQUEST_GETS_MAX};
 use crate::owner::OWNER;
 use crate::refusal::denied;
@@ -71,8 +71,18 @@ impl<'a> Trial<'a> {
         })
     }
 
-    fn data(&self) -> Data<'a> {
-        self.data.or(self.after).map_or(Data::Nothing, Data::Document)
+    /// The `data` of an update, as the fields that it sets.
+    fn changes(&self) -> Option<Changes> {
+        let data = self.data.filter(|_| self.action == Action::Update)?;
+        let replaced = data.iter().flatten().map(|(name, _)| name.as_str().to_owned());
+        Some(Changes { set: data.to_owned(), replaced: replaced.collect(), others: Vec::new() })
+    }
+
+    fn document(&self) -> Data<'a> {
+        match self.data.or(self.after) {
+            Some(document) if self.action == Action::Update => Data::Replacement(document),
+            document => document.map_or(Data::Nothing, Data::Document),
+        }
     }
 }
 
@@ -210,12 +220,12 @@ async fn evaluated<T>(
     documents: &dyn Documents,
     evaluate: &mut (dyn FnMut(&mut Folder<'_>) -> Result<T, Stop> + Send),
 ) -> Result<Result<T, String>, Failure> {
-    let mut fetched = Fetched::new();
+    let (mut fetched, changes) = (Fetched::new(), trial.changes());
     loop {
         let scope = Scope {
             user: asker.user,
             now_ms: asker.now_ms,
-            data: trial.data(),
+            data: changes.as_ref().map_or(trial.document(), Data::Update),
             subject: Subject::Document(document),
             fetched: &fetched,
         };
