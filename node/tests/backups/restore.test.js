@@ -138,7 +138,7 @@ test('the plan names each index, schema, variable and trigger that the restore c
   ];
   assert.deepEqual(await differences('--collection', 'goods'), ofCollection);
   assert.deepEqual(await differences(), [
-    ...ofCollection, 'function versions are removed: tick/2', 'functions are changed: tick (v2 → v1)', 'secrets are removed: tick/KEY',
+    ...ofCollection, 'function versions are removed: tick/2', 'functions are changed: tick (v2 → v1)',
     'timers are added: tick/yearly', 'triggers are removed: tick/restock', 'variables are changed: tick/DISCOUNT',
   ]);
   await site.cli(...restore());
@@ -196,4 +196,27 @@ test('a document of the largest size is restored', async () => {
   await site.cli('backup', 'create', ...repo, '--env', 'later');
   await site.cli(...restore('--env', 'later', '--as', 'large'));
   assert.ok((await site.documents('large', 'large'))[0].s === big.s);
+});
+
+test('a function keeps its rotated secret, in place and in a copy, and also if it was deleted', async () => {
+  const source = 'exports.main = async () => [process.env.KEY, process.env.OLD].join()';
+  const setSecret = (name, secret, value) => site.cli('fn', 'config', name, '--secret', `${secret}=@${write('secret', value)}`);
+  const secretsOf = async (name, env) => JSON.parse(await site.cli('fn', 'invoke', name, '--env', env));
+  const own = ['--repo', path.join(scratch, 'secrets')];
+  await site.deploy({ living: { source }, deleted: { source } });
+  for (const name of ['living', 'deleted']) for (const secret of ['KEY', 'OLD']) await setSecret(name, secret, 'leaked');
+  assert.equal(await secretsOf('living', 'prod'), 'leaked,leaked');
+  await site.cli('backup', 'create', ...own);
+  const [{ until: at }] = await site.rows('backup', 'list', ...own);
+
+  await setSecret('deleted', 'KEY', 'rotated');
+  await site.cli('fn', 'config', 'deleted', '--unset', 'OLD');
+  await site.cli('backup', 'create', ...own);
+  await site.cli('fn', 'delete', 'deleted', '--yes');
+  await setSecret('living', 'KEY', 'rotated');
+  await site.cli('fn', 'config', 'living', '--unset', 'OLD');
+  for (const env of ['with-secrets', 'prod']) {
+    await site.cli('backup', 'restore', ...own, '--at', at, '--as', env, '--yes');
+    assert.deepEqual([await secretsOf('living', env), await secretsOf('deleted', env)], ['rotated,', 'rotated,'], env);
+  }
 });

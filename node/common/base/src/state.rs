@@ -13,6 +13,8 @@ pub use self::subject::Subject;
 pub use self::table::TABLE;
 use crate::cluster::records::CLUSTER_ENV;
 
+/// One document for each sign-in identity of a user who was deleted or erased while disabled.
+pub const BANS: &str = "_sys.bans";
 /// One document for each erasure of a user.
 pub const ERASURES: &str = "_sys.erasures";
 /// One document for each user who was deleted, or removed by a restore.

@@ -26,6 +26,7 @@ pub mod addresses;
 pub mod admin;
 pub mod anonymous;
 pub mod audit;
+pub mod bans;
 mod codes;
 mod contact;
 mod earlier_sessions;

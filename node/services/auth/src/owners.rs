@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use yunbase_base::call::LoginType;
 use yunbase_base::collections::SESSIONS;
 
-pub use self::documents::{Moves, move_documents, openid_fields};
+pub use self::documents::{Moves, move_documents};
 pub use self::hold::Hold;
 use crate::Auth;
 use crate::contact::{EMAIL_PREFIX, PHONE_PREFIX};

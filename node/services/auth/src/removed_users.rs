@@ -126,7 +126,7 @@ impl RemovedUser {
 }
 
 impl Auth {
-    /// Removes a user with all sessions and identities. It can be repeated after a failure.
+    /// Removes a user with all sessions and identities; a disabled one stays banned. It can be repeated after a failure.
     pub async fn delete_user(&self, scope: &Scope, uid: &str) -> AuthResult<()> {
         let user = self.require_user(scope, uid).await?;
         let removed = RemovedUser::of(&user, &self.identities(scope, uid).await?, scope.now_ms);
@@ -134,7 +134,7 @@ impl Auth {
         let removed = removed.with_former_openid(&record.unwrap_or_default());
         self.store.put(scope, REMOVED_USERS, uid, &removed).await?;
         // Nobody may sign in meanwhile. The user's document goes last, so that a repetition finds it.
-        self.set_disabled(scope, uid, true).await?;
+        self.close_account(scope, uid).await?;
         let subject = Subject::new(vec![user.uid], removed.owners);
         for row in state::of_environments() {
             if let User::Account(select) = row.user {

@@ -54,7 +54,7 @@ impl Auth {
     }
 
     /// The identities that `id` could stand for.
-    async fn identities_named(&self, scope: &Scope, id: &str) -> AuthResult<Vec<(Identity, &'static str)>> {
+    pub(crate) async fn identities_named(&self, scope: &Scope, id: &str) -> AuthResult<Vec<(Identity, &'static str)>> {
         let typed = match Identity::typed(id) {
             contact @ Identity::Contact(_) => (contact, "address"),
             name => (name, "user name"),

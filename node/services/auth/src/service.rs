@@ -64,6 +64,16 @@ impl AuthService {
         }
     }
 
+    /// Lifts the ban of a removed account, unless the request names an account that exists.
+    async fn lift_ban(&self, scope: &Scope, (uid, username): (&str, &str)) -> AuthResult<Option<String>> {
+        match self.user(scope, uid, username).await {
+            Err(error) if error.reason == Reason::UserNotFound => {
+                self.auth.lift_ban(scope, if uid.is_empty() { username } else { uid }).await
+            }
+            _ => Ok(None),
+        }
+    }
+
     /// The user on whom `action` is about to be done, and its audit entry. Entries outlast users, so they hold only the uid,
     /// and nothing of a name that found nobody.
     async fn subject(
@@ -203,6 +213,13 @@ impl AuthRpc for AuthService {
         let asked = request.into_inner();
         let action = if asked.disabled { "user.disable" } else { "user.enable" };
         let named = (&*asked.uid, &*asked.username);
+        if !asked.disabled
+            && let Some(uid) = self.lift_ban(&scope, named).await.map_err(status_of)?
+        {
+            call.audit(Act::new(action, &uid)).await;
+            let user = proto::EndUser { uid, ..proto::EndUser::default() };
+            return Ok(Response::new(proto::SetUserDisabledResponse { user: Some(user) }));
+        }
         let (user, act) = self.subject(&scope, &call, action, named).await?;
         let outcome = self.auth.set_disabled(&scope, &user.uid, asked.disabled);
         let user = call.finish(act, outcome.await).await?;

@@ -235,6 +235,11 @@ impl Auth {
                 Err(error) if error.reason == Reason::AlreadyExists => {}
                 bound => bound?,
             }
+        } else if let Some(phone) = &phone {
+            let own = Identity::Openid { appid: grant.appid.clone(), openid: grant.openid.clone() };
+            if self.user_by(scope, &own).await?.is_none() {
+                self.require_no_ban(scope, &Identity::Contact(phone.clone())).await?;
+            }
         }
         let signing_in =
             self.sign_in_with_wechat(scope, grant.appid, grant.openid, grant.unionid, grant.by_union, true);
@@ -272,6 +277,9 @@ impl Auth {
         let user = match known {
             Some(user) => user,
             None => {
+                if let Some(second) = &second {
+                    self.require_no_ban(scope, second).await?;
+                }
                 // One who began anonymously with this WeChat account has never unlinked it.
                 for former in self.former_holders(scope, &openid).await? {
                     if former.created_from != LoginType::Anonymous.as_str() {

@@ -8,6 +8,7 @@ use bson::doc;
 use yunbase_base::call::LoginType;
 use yunbase_base::ids::document_id;
 
+use crate::bans::IS_CLOSING;
 use crate::contact::Contact;
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::limits::AuthLimits;
@@ -130,6 +131,7 @@ impl Auth {
         user: &UserRecord,
         identity: &Identity,
     ) -> AuthResult<Option<UserRecord>> {
+        self.require_no_ban(scope, identity).await?;
         if !self.store.insert(scope, USERS, user).await? {
             return Err(AuthError::internal("the generated user id already exists"));
         }
@@ -161,10 +163,10 @@ impl Auth {
         })
     }
 
-    /// Makes `identity` lead to `uid`; `false` when it leads to another user.
+    /// Makes `identity` lead to `uid`; `false` when it leads to another user, or is banned.
     pub(super) async fn claim(&self, scope: &Scope, identity: &Identity, uid: &str) -> AuthResult<bool> {
         let legacy_owner = self.legacy_owner_of(scope, identity).await?;
-        if legacy_owner.is_some_and(|owner| owner.uid != uid) {
+        if legacy_owner.is_some_and(|owner| owner.uid != uid) || self.banned_as(scope, identity).await?.is_some() {
             return Ok(false);
         }
         let (provider, provider_user_id) = identity.provider();
@@ -282,7 +284,12 @@ impl Auth {
 
     /// Lets a user sign in or not; ends all sessions of one that may not.
     pub async fn set_disabled(&self, scope: &Scope, uid: &str, disabled: bool) -> AuthResult<UserRecord> {
-        let user = self.change_user(scope, uid, doc! { "disabled": disabled }).await?;
+        if !disabled {
+            self.lift_bans_of_account(scope, uid).await?;
+        }
+        let set = doc! { "disabled": disabled, "updated_at_ms": scope.now_ms };
+        let update = doc! { "$set": set, "$unset": { IS_CLOSING: "" } };
+        let user = self.store.update(scope, USERS, doc! { "_id": uid }, update).await?.ok_or_else(no_user)?;
         if disabled {
             self.end_sessions(scope, uid, None).await?;
         }

@@ -4,6 +4,7 @@
 //! The present is that of the original, if the restore makes a copy, and then of the environment that is replaced. The work is
 //! done in passes over pages. The area's marker records how far it is, so any node can continue it.
 
+mod access;
 mod owners;
 mod records;
 
@@ -13,13 +14,14 @@ use std::time::{Duration, Instant};
 use bson::{Bson, Document, doc, rawdoc};
 use serde::{Deserialize, Serialize};
 use tonic::Status;
+use yunbase_auth::bans::IS_CLOSING;
 use yunbase_auth::owners::MOVE_PREFIX;
 use yunbase_auth::records::{IDENTITIES, USERS};
 use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::lifecycle::Deletion;
 use yunbase_base::collections::SESSIONS;
-use yunbase_base::state::{self, Backup, REMOVED_USERS, Restore};
+use yunbase_base::state::{self, BANS, Backup, REMOVED_USERS, Restore};
 use yunbase_base::system_store::{Scope, raw};
 use yunbase_docdb_core::transaction::WrittenDocument;
 use yunbase_functions::record::RUNS;
@@ -58,6 +60,12 @@ enum Step {
     Compare(String, Pass),
     /// Applies the revocations of users whom the present has removed.
     RemovedUsers(String),
+    /// Gives the restored functions the secrets that they have in this environment.
+    Secrets(String),
+    /// Adds the bans of the original to those of its copy.
+    CopyBans(String),
+    /// Disables the restored users who have an identity that this environment or the area bans.
+    ApplyBans(String),
     /// Remembers the users whom this restore removes.
     RemoveUsers,
     /// Applies the erasures that an environment or the area has.
@@ -137,12 +145,18 @@ impl LocalCluster {
         for env in presents.iter().filter(|_| settings.is_none()) {
             steps.extend([USERS, REMOVED_USERS].map(|name| Step::RequireUsers(env.clone(), name)));
         }
-        if settings.is_some() {
+        if let Some(settings) = settings {
             steps.extend([Step::Unhandled, Step::ForgetDeliveries]);
             for env in &presents {
                 steps.push(Step::RemovedUsers(env.clone()));
                 steps.extend(ON_USERS.map(|pass| Step::Compare(env.clone(), pass)));
+                // Secrets under another key belong to another app, and the restored environment could not decrypt them.
+                if self.has_key_of(env, settings)? {
+                    steps.push(Step::Secrets(env.clone()));
+                }
             }
+            steps.extend(presents.iter().filter(|env| *env != target).cloned().map(Step::CopyBans));
+            steps.extend(presents.iter().chain([&area.scope.env]).cloned().map(Step::ApplyBans));
         }
         steps.extend(presents.iter().chain([&area.scope.env]).cloned().map(Step::Erasures));
         // Erasures come first, so that no erased document passes to the next user of its openid.
@@ -156,6 +170,8 @@ impl LocalCluster {
                 steps.push(Step::RemoveUsers);
                 if source == target {
                     steps.extend(self.merged(area, settings).await?.into_iter().map(Step::Merge));
+                } else {
+                    steps.push(Step::Merge(BANS));
                 }
                 steps.push(Step::Compare(target.clone(), Pass::OrphanedSessions));
             }
@@ -218,9 +234,12 @@ impl Reconciliation<'_> {
         });
         for step in &self.steps {
             let written_at = match step {
-                Step::Compare(env, Pass::RemovedIdentities) | Step::RemovedUsers(env) if Some(env) == last_env => {
+                Step::Compare(env, Pass::RemovedIdentities) | Step::RemovedUsers(env) | Step::Secrets(env)
+                    if Some(env) == last_env =>
+                {
                     Some("updated_at_ms")
                 }
+                Step::CopyBans(_) | Step::ApplyBans(_) => Some("created_at_ms"),
                 Step::Compare(env, pass) if Some(env) == last_env => pass.input().1,
                 Step::RemoveUsers | Step::RequireUsers(..) | Step::Inherit(..) | Step::Owners(_) | Step::Heirs(..) => {
                     Some("updated_at_ms")
@@ -271,6 +290,9 @@ impl Reconciliation<'_> {
             }
             Step::Compare(env, pass) => Box::pin(self.page(env, *pass, filter, after)).await,
             Step::RemovedUsers(env) => Box::pin(self.revoke_removed(env, filter, after)).await,
+            Step::Secrets(env) => Box::pin(self.keep_secrets(env, filter, after)).await,
+            Step::CopyBans(env) => Box::pin(self.copy_bans(env, filter, after)).await,
+            Step::ApplyBans(env) => Box::pin(self.apply_bans(env, filter, after)).await,
             Step::RemoveUsers => Box::pin(self.remember_removed(filter, after)).await,
             Step::Erasures(env) => Box::pin(self.erase(env, filter, after)).await,
             Step::LaterErasures => Box::pin(self.erase_later(after)).await,
@@ -408,7 +430,7 @@ fn with_credentials(mut user: Document, present: &Document) -> Document {
         fields.extend(["password", VERSION]);
     }
     if is_disabled(present) {
-        fields.push("disabled");
+        fields.extend(["disabled", IS_CLOSING]);
     }
     if present.contains_key("former_openid") {
         fields.push("former_openid");

@@ -100,7 +100,12 @@ impl LocalCluster {
 
     /// Whether `env` exists and has the encryption key of the backup, as its source does and whatever was restored from that.
     pub(super) fn descends_from(&self, env: &str, settings: &Settings) -> Result<bool, Failure> {
-        Ok(self.map.has_env(env) && SecretBox::of_cluster(self.map.clone()).export_key(env)? == settings.secret_key)
+        Ok(self.map.has_env(env) && self.has_key_of(env, settings)?)
+    }
+
+    /// Whether `env`, which may be deleted, encrypts its secrets with the key of the backup.
+    pub(super) fn has_key_of(&self, env: &str, settings: &Settings) -> Result<bool, Failure> {
+        Ok(SecretBox::of_cluster(self.map.clone()).export_key(env)? == settings.secret_key)
     }
 
     /// Adds the keys that neither exist nor were revoked.

@@ -20,6 +20,7 @@ mod payments;
 mod policy;
 mod revocations;
 pub(crate) mod room;
+mod secrets;
 mod undone;
 mod unhandled;
 
@@ -57,6 +58,7 @@ use self::payments::Payments;
 pub use self::payments::{ORDERS, REFUNDS};
 pub use self::policy::restored_policy;
 pub use self::revocations::GAVE_UP_OPENID;
+pub use self::secrets::with_secrets_of;
 use self::undone::Deliveries;
 use self::unhandled::{Backlog, TRIGGERS};
 pub use self::unhandled::{UNHANDLED_FIELD, UNHANDLED_PREFIX, Unhandled, trigger_position};
@@ -348,6 +350,7 @@ impl Restore {
             if self.notes.iter().any(|note| note.kind == notes::OLD_CREDENTIALS) {
                 Box::pin(self.revoke_in_area()).await?;
             }
+            Box::pin(self.update_secrets_in_area()).await?;
             Box::pin(self.write_later_payments()).await?;
             self.write_marker().await?;
         }

@@ -5,9 +5,9 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
-const { scratch } = require('../../lib/programs');
+const { scratch, write } = require('../../lib/programs');
 const { filesIn } = require('../../lib/operator');
-const { startOutside } = require('./outside');
+const { APP, startOutside } = require('./outside');
 const { PASSWORD, Shop } = require('./shop');
 
 const shop = new Shop(Shop.site(26520));
@@ -80,4 +80,48 @@ test("the erasures of a cluster's successor apply to its backups too", async () 
   await shop.replace();
   await cli('backup', 'restore', '--cluster', cluster, '--yes');
   assert.deepEqual(await owners('orders'), { daisy: users.daisy.sub });
+});
+
+test('a ban and a rotated secret outlast restores from before them, also on a new cluster', async () => {
+  const repo = ['--repo', path.join(scratch, 'bans')];
+  const setSecret = (value) => cli('fn', 'config', 'reveal', '--secret', `KEY=@${write('secret', value)}`);
+  async function signInTo(name, openid) {
+    const provider_params = { provider_code_type: 'open_id', appid: APP.appid };
+    const { provider_token } = await shop.auth('provider/token', { provider_id: APP.appid, provider_code: openid, provider_params }, name);
+    return shop.auth('signin/with/provider', { provider_token }, name);
+  }
+  async function assertInForce(name) {
+    for (const openid of ['o-eve', 'o-mallory']) await assert.rejects(signInTo(name, openid), /disabled/, `${openid} in ${name}`);
+    assert.equal(JSON.parse(await cli('fn', 'invoke', 'reveal', '--env', name)), 'rotated');
+  }
+  await shop.site.deploy({ reveal: { source: 'exports.main = async () => process.env.KEY' } });
+  await setSecret('leaked');
+  const first = await shop.signIn('o-eve');
+  await cli('backup', 'create', ...repo);
+  const [{ until }] = await shop.site.rows('backup', 'list', ...repo);
+  const restore = (...words) => cli('backup', 'restore', ...repo, '--at', until, ...words, '--yes');
+
+  // The restore brings back Eve's first account, which nobody disabled.
+  await cli('user', 'delete', first.sub);
+  for (const [openid, verb] of [['o-eve', 'delete'], ['o-mallory', 'erase']]) {
+    await shop.signIn(openid);
+    await cli('user', 'disable', openid);
+    await cli('user', verb, openid, '--yes');
+  }
+  await setSecret('rotated');
+  await cli('backup', 'create', ...repo);
+  await assertInForce(env);
+  await restore('--as', 'copy');
+  await cli('policy', 'set', 'outside_calls=true', '--env', 'copy');
+  await assertInForce('copy');
+  await restore();
+  await assertInForce(env);
+  await shop.replace();
+  await restore();
+  await assertInForce(env);
+
+  for (const openid of ['o-eve', 'o-mallory']) await cli('user', 'enable', openid);
+  assert.equal((await shop.signIn('o-eve')).sub, first.sub);
+  await shop.signIn('o-mallory');
+  await shop.site.refuses(['user', 'enable', 'o-nobody'], 4, /no user/);
 });

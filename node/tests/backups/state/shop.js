@@ -256,6 +256,8 @@ class Shop {
     await assert.rejects(auth('signin', { username: `nobody-${tag}`, password: 'wrong' }));
     await auth('verification', { email: `undecided-${tag}@example.com` });
     await site.cli('user', 'delete', (await this.signIn(`o-deleted-${tag}`)).sub);
+    const banned = await this.signIn(`o-banned-${tag}`);
+    for (const verb of ['disable', 'delete']) await site.cli('user', verb, banned.sub);
     await site.cli('user', 'erase', (await this.signIn(`o-erased-${tag}`)).sub, '--yes');
 
     const customer = await this.customer(`ann-${tag}`);

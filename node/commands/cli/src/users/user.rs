@@ -48,9 +48,9 @@ enum Verb {
     Create(CreateArgs),
     /// Prevent a user from signing in and end all their sessions
     Disable(Who),
-    /// Allow a disabled user to sign in again
+    /// Allow a disabled user to sign in again, also one who was deleted or erased since
     Enable(Who),
-    /// Delete a user with all their sessions and sign-in methods; their documents are kept
+    /// Delete a user with all their sessions and sign-in methods; their documents are kept, and so is a ban
     Delete {
         #[command(flatten)]
         who: Who,

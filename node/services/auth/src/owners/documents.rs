@@ -52,7 +52,7 @@ async fn described(store: &SystemStore, scope: &Scope, op: Op) -> Result<Vec<Raw
 }
 
 /// The paths of the fields of a collection that are known to hold an openid.
-pub async fn openid_fields(store: &SystemStore, scope: &Scope, collection: &str) -> Result<BTreeSet<String>, Failure> {
+async fn openid_fields(store: &SystemStore, scope: &Scope, collection: &str) -> Result<BTreeSet<String>, Failure> {
     let mut fields = BTreeSet::from(USUAL_FIELDS.map(str::to_owned));
     let collection = collection.to_owned();
     for description in described(store, scope, Op::GetAccess { collection }).await? {

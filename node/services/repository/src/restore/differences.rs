@@ -3,7 +3,7 @@
 //! The table of state selects the system collections: those that a restore replaces and that hold nothing about end users. A new
 //! row is therefore compared without a change here. A note has the names of settings, and never their values, which may be secret.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bson::{Bson, Document, RawDocument, RawDocumentBuf};
 use futures::TryStreamExt as _;
@@ -15,6 +15,7 @@ use yunbase_server_proto::RestoreNote;
 
 use super::catalog::Tracked;
 use super::notes::{documents_of, full_note, text_of};
+use super::secrets::{FUNCTIONS, SECRETS};
 use super::{Restore, is_system};
 use crate::error::Result;
 use crate::format::{Event, Kind};
@@ -130,8 +131,8 @@ fn add_record(settings: &mut Settings<Bson>, collection: &'static str, bytes: &[
     let field = |name: &str| record.get(name).cloned().unwrap_or(Bson::Null);
     let version = |name: &str| (field(name), format!("v{}", record.get_i64(name).unwrap_or(0)));
     let (sort, (value, detail)) = match collection {
-        "_sys.functions" => {
-            for sort in ["variables", "secrets"] {
+        FUNCTIONS => {
+            for sort in ["variables", SECRETS] {
                 for (name, value) in record.get_document(sort).into_iter().flatten() {
                     let (value, detail) = (value.clone(), String::new());
                     settings.insert((sort, format!("{id}/{name}")), Setting { value, detail });
@@ -174,8 +175,9 @@ impl Written {
 }
 
 impl Restore {
-    /// The differences in functions, variables, triggers, the site and the like, for a whole environment that exists.
-    pub(super) async fn differences(&self) -> Result<Vec<RestoreNote>> {
+    /// The differences in functions, variables, triggers, the site and the like, for a whole environment that exists. If it
+    /// `descends` from the backup, its functions keep their secrets.
+    pub(super) async fn differences(&self, descends: bool) -> Result<Vec<RestoreNote>> {
         let (mut before, mut after) = (Settings::new(), Settings::new());
         for (name, written) in &self.written.0 {
             let base = match documents_of(&self.chain, &self.base, name).await {
@@ -196,6 +198,17 @@ impl Restore {
                 for one in page {
                     add_record(&mut before, name, &one.document);
                 }
+            }
+        }
+        if descends {
+            let names = |settings: &Settings<Bson>| -> BTreeSet<String> {
+                settings.keys().filter(|(sort, _)| *sort == "functions").map(|(_, name)| name.clone()).collect()
+            };
+            let staying = &names(&before) & &names(&after);
+            for settings in [&mut before, &mut after] {
+                settings.retain(|(sort, name), _| {
+                    *sort != SECRETS || name.split_once('/').is_none_or(|(function, _)| !staying.contains(function))
+                });
             }
         }
         Ok(compare(&before, &after))

@@ -229,7 +229,7 @@ impl Restore {
             }
             let policy = present.policy();
             notes.extend(self.policy_changes(&policy));
-            notes.extend(self.differences().await?);
+            notes.extend(self.differences(descends).await?);
             let is_own_past = match is_own {
                 true => restored.origin.is_empty() || restored.origin == present.origin,
                 false => descends,

@@ -9,7 +9,7 @@ use bson::{Bson, Document, RawDocument, rawdoc};
 use bytes::Bytes;
 use futures::TryStreamExt as _;
 use yunbase_base::collections::SESSIONS;
-use yunbase_base::state::{self, REMOVED_USERS};
+use yunbase_base::state::{self, BANS, REMOVED_USERS};
 use yunbase_docdb_core::manage::restore_area;
 
 use super::bans::{Returning, records_of_ban};
@@ -53,7 +53,7 @@ async fn read(chain: &Chain, collections: &[&'static str]) -> Result<Latest> {
     Ok(latest)
 }
 
-fn parsed(bytes: &[u8]) -> Option<Document> {
+pub(super) fn parsed(bytes: &[u8]) -> Option<Document> {
     RawDocument::from_bytes(bytes).and_then(Document::try_from).ok()
 }
 
@@ -214,7 +214,7 @@ impl Restore {
         Ok(())
     }
 
-    /// Corrects the users, identities, sessions and ticket keys in the area. The plan has warned of a damaged later backup.
+    /// Corrects the users, identities, bans, sessions and ticket keys in the area. The plan has warned of a damaged later backup.
     pub(super) async fn revoke_in_area(&self) -> Result<()> {
         let newest = self.newest().await?;
         if self.is_end_of(&newest) {
@@ -222,7 +222,7 @@ impl Restore {
         }
         let revocable = state::of_environments().filter(|row| row.restore == state::Restore::Revocable);
         let mut names: Vec<&str> = revocable.map(|row| row.name).chain([USERS, IDENTITIES]).collect();
-        let latest = match read(&newest, &[&names[..], &[REMOVED_USERS]].concat()).await {
+        let latest = match read(&newest, &[&names[..], &[REMOVED_USERS, BANS]].concat()).await {
             Ok(latest) => latest,
             Err(error) => return error.into_damage().map(drop),
         };
@@ -240,6 +240,8 @@ impl Restore {
                 loader.changes(changes.collect()).await?;
             }
         }
+        let later_bans = latest.get(BANS).into_iter().flat_map(HashMap::values);
+        loader.changes(later_bans.map(|ban| (BANS, put(ban.clone()))).collect()).await?;
         if lacking.is_empty() {
             return Ok(());
         }
