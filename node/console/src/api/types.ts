@@ -1187,10 +1187,15 @@ export interface EraseUserRequest {
   env?: string | undefined;
   /** As in `ExportUserRequest`. */
   user?: string | undefined;
-  /** Collections whose documents stay, with an `_openid` that no user has. */
+  /** Collections whose documents stay. The user's own get an `_openid` that no user has. */
   keep?: string[] | undefined;
   /** Only counts. */
   dryRun?: boolean | undefined;
+  /**
+   * Collections whose documents are also removed if they name the user in another field than `_openid`. An erasure is refused
+   * until each collection in `mentions` is named here or in `keep`.
+   */
+  remove?: string[] | undefined;
 }
 
 export interface EraseUserResponse {
@@ -1204,9 +1209,9 @@ export interface EraseUserResponse {
   functions: string[];
   /** Nodes that did not respond. They keep the user's traces in memory for up to a day. */
   silentNodes: number[];
-  /** The documents that still name the user after the erasure. */
+  /** The other documents that name the user. */
   mentions: UserMentions[];
-  /** Whether the account was disabled. The erasure lets its owner sign in again, as a new user. */
+  /** Whether the account was disabled. Its ban outlasts the erasure, until `Auth/SetUserDisabled` lifts it. */
   wasDisabled: boolean;
 }
 
@@ -1267,6 +1272,8 @@ export interface ExportUserRequest {
   user?: string | undefined;
   /** The `next` of the previous page. */
   after?: string | undefined;
+  /** Collections whose documents are also exported if they name the user in another field than `_openid`. */
+  include?: string[] | undefined;
 }
 
 export interface ExportUserResponse {
@@ -4383,19 +4390,20 @@ export interface UserContact {
   phone: string;
 }
 
-/**
- * The documents of one collection that have the user's openid in a field that is known to hold openids: `openid`, `openId`, a
- * list in `_openid`, or a field that the collection's rules compare with `auth.openid`.
- */
+/** The documents of one collection that have the user's openid or uid in any field, and whose `_openid` is not the user's. */
 export interface UserMentions {
   collection: string;
   documents: number;
-  /** False if the collection was too large to search; `documents` is then 0. */
+  /** False if the collection was too large to search to its end; `documents` is then the number found so far. */
   isCounted: boolean;
-  /** The fields that were searched. */
+  /** Up to 10 of the fields that have the id. */
   fields: string[];
-  /** The query that finds the documents, as JSON. */
+  /** The query that finds the first 10 documents, as JSON. */
   filter: string;
+  /** Whether this is a dropped collection that can still be brought back. */
+  isDropped: boolean;
+  /** In an erasure: `remove` or `keep`, or empty if the request does not decide. */
+  action: string;
 }
 
 /**

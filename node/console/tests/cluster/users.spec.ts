@@ -112,7 +112,9 @@ test('a user is created, gets another password and is deleted', async ({ page })
 test('a user is exported and erased, and kept documents lose their owner', async ({ page }) => {
   const call = await apiOf();
   const { uid, username, password } = await addUser(call);
-  const [notes, orders] = [newName('notes'), newName('orders')];
+  const [notes, orders, carts] = [newName('notes'), newName('orders'), newName('carts')];
+  await call('Data/Execute', { env, createCollection: { collection: carts } });
+  await call('Data/Execute', { env, insert: { collection: carts, documents: [{ buyer: uid }] } });
   for (const collection of [notes, orders]) {
     await call('Data/Execute', { env, createCollection: { collection } });
     await call('Data/Execute', { env, insert: { collection, documents: [{ _id: 'hers', _openid: uid }, { _id: 'other' }] } });
@@ -133,14 +135,36 @@ test('a user is exported and erased, and kept documents lose their owner', async
   await panel.getByRole('button', { name: 'Erase' }).click();
   const dialog = page.getByRole('dialog', { name: 'Erase this user?' });
   await dialog.getByRole('row').filter({ hasText: orders }).getByText('Keep').click();
+  await dialog.getByRole('row').filter({ hasText: carts }).getByText('Remove').click();
   await dialog.getByRole('textbox').fill(username);
   await expectAccessible(page);
   await dialog.getByRole('button', { name: 'Erase' }).click();
   await expect(panel).toHaveCount(0);
   expect(await enter({ username, password })).not.toBe(200);
   await expect(exported(uid)).rejects.toThrow(/no user, document or file/);
-  const counts = [notes, orders].map((collection) => call('Data/Execute', { env, find: { collection } }));
-  expect((await Promise.all(counts)).map(({ found }) => found?.documents.length)).toEqual([1, 2]);
+  const counts = [notes, orders, carts].map((collection) => call('Data/Execute', { env, find: { collection } }));
+  expect((await Promise.all(counts)).map(({ found }) => found?.documents.length)).toEqual([1, 2, 0]);
+});
+
+test('the ban of a deleted user is lifted', async ({ page }) => {
+  const call = await apiOf();
+  const { uid } = await addUser(call);
+  const username = `${newName('eve')}@example.com`;
+  await call('UserAddresses/SetUserAddress', { env, user: uid, address: username });
+  await call('Auth/SetUserDisabled', { env, uid, disabled: true });
+  await call('Auth/DeleteUser', { env, uid });
+  const takeAddress = async () =>
+    call('UserAddresses/SetUserAddress', { env, user: (await addUser(call)).uid, address: username });
+  await expect(takeAddress()).rejects.toThrow();
+
+  await signIn(page);
+  await page.goto(`${env}/users`);
+  await page.getByRole('button', { name: 'Lift a ban' }).click();
+  const dialog = page.getByRole('dialog', { name: 'Lift a ban' });
+  await dialog.getByRole('textbox').fill(username);
+  await dialog.getByRole('button', { name: 'Lift a ban' }).click();
+  await expect(dialog).toHaveCount(0);
+  await takeAddress();
 });
 
 test('an app learns how its users sign in', async ({ page }) => {

@@ -19,7 +19,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::document_id;
 use yunbase_base::roles::Action;
 use yunbase_base::state::{ERASURES, Subject};
-use yunbase_base::system_store::{Scope, SystemStore, raw};
+use yunbase_base::system_store::{Scope, SystemStore, raw, record};
 use yunbase_cluster::personal_data::{Erasure, Holding, Treatment};
 use yunbase_functions::record::{CHANGES, ChangeRecord};
 use yunbase_insight::Recorder;
@@ -60,6 +60,9 @@ struct Cursor {
     collection: String,
     /// In hexadecimal. `None` if the collection is complete.
     after: Option<String>,
+    /// Whether it has reached the documents of the collection that only name the person.
+    #[serde(default)]
+    is_at_mentions: bool,
 }
 
 /// A person, and the account that the person has now.
@@ -141,23 +144,25 @@ impl PersonalDataService {
 
     /// The collections that have documents of the person, with their number, and the other documents that name the
     /// person. Fails if nothing is known of the person. An erasure `counts_history`, which an export leaves out.
+    /// The collections that the request has `named` must exist.
     async fn survey(
         &self,
         scope: &Scope,
         id: &str,
         person: &Person,
+        named: &[String],
         counts_history: bool,
     ) -> Result<(Vec<(Holding, u64)>, Vec<proto::UserMentions>), Status> {
         let failed = |failure| status_of(failure, &scope.request_id);
         let (erasure, mut found) = (&person.erasure, Vec::new());
         let holdings = erasure.holdings(&self.documents, scope).await.map_err(failed)?;
         let is_known = |name: &&String| holdings.iter().any(|one| one.name == **name && !is_system(name));
-        if let Some(name) = erasure.keep.iter().find(|name| !is_known(name)) {
+        if let Some(name) = named.iter().find(|name| !is_known(name)) {
             return Err(Status::invalid_argument(format!(
-                "there is no collection `{name:.100}` to keep; see `yunbase db collection list`"
+                "there is no collection `{name:.100}`; see `yunbase db collection list`"
             )));
         }
-        let mentions = mentions::count(&self.documents, scope, &erasure.subject, &holdings);
+        let mentions = mentions::count(&self.documents, erasure, &holdings);
         let mentions = mentions.await.map_err(failed)?;
         for holding in &holdings {
             let count = holding.count(&self.documents).await.map_err(failed)?;
@@ -183,6 +188,7 @@ impl PersonalDataService {
         &self,
         scope: &Scope,
         person: Person,
+        include: &[String],
         cursor: Cursor,
     ) -> Result<proto::ExportUserResponse, Failure> {
         let mut holdings = person.erasure.holdings(&self.documents, scope).await?;
@@ -193,13 +199,23 @@ impl PersonalDataService {
         holdings.sort_by(|a, b| a.name.cmp(&b.name));
         let mut response = proto::ExportUserResponse { uid: person.uid.unwrap_or_default(), ..Default::default() };
         for holding in holdings {
-            let after = cursor.after.as_ref().filter(|_| holding.name == cursor.collection);
+            let is_continued = holding.name == cursor.collection;
+            let after = cursor.after.as_ref().filter(|_| is_continued);
             let after = after.and_then(|after| hex::decode(after).ok()).unwrap_or_default();
-            let (documents, next) = holding.page(&self.documents, &doc! {}, after).await?;
-            if documents.is_empty() && next.is_empty() {
+            let is_at_mentions = is_continued && cursor.is_at_mentions;
+            let (documents, next) = if is_at_mentions {
+                let (mentions, next) = person.erasure.mentions(&self.documents, &holding, after).await?;
+                (mentions.iter().map(|one| record(&one.document)).collect::<Result<Vec<Document>, _>>()?, next)
+            } else {
+                holding.page(&self.documents, &doc! {}, after).await?
+            };
+            let begins_mentions =
+                next.is_empty() && !is_at_mentions && include.contains(&holding.name) && !is_system(&holding.name);
+            let after = (!next.is_empty() || begins_mentions).then(|| hex::encode(next));
+            if documents.is_empty() && after.is_none() {
                 continue;
             }
-            let cursor = Cursor { collection: holding.name, after: (!next.is_empty()).then(|| hex::encode(next)) };
+            let cursor = Cursor { collection: holding.name, after, is_at_mentions: is_at_mentions || begins_mentions };
             response.documents = documents.into_iter().map(|one| exported(&cursor.collection, one)).collect();
             response.next = raw(&cursor)?.into_bytes().into();
             response.collection = cursor.collection;
@@ -220,15 +236,15 @@ impl PersonalDataService {
             let others = others.filter(|one| one.treatment == Treatment::Remove && !is_system(&one.name));
             erasure.others = others.map(|one| one.name).collect();
         }
+        if let Some(uid) = &uid {
+            self.auth.close_account(&self.auth_scope(scope)?, uid).await?;
+        }
         // From here on, a restore completes the erasure.
         let save = async |erasure: &Erasure| {
             let filter = doc! { "_id": &erasure.id };
             store.replace(scope, ERASURES, &erasure.id, filter, erasure, true).await
         };
         save(&erasure).await?;
-        if let Some(uid) = &uid {
-            self.auth.set_disabled(&self.auth_scope(scope)?, uid, true).await?;
-        }
         // The history names the origin of these writes by the start of the id.
         let named = Scope { request_id: format!("erasure:{}#{}", erasure.id, scope.request_id), ..scope.clone() };
         for holding in erasure.holdings(store, &named).await? {
@@ -281,7 +297,7 @@ impl PersonalData for PersonalDataService {
         &self,
         request: Request<proto::ExportUserRequest>,
     ) -> Result<Response<proto::ExportUserResponse>, Status> {
-        let proto::ExportUserRequest { env, user, after } = request.get_ref();
+        let proto::ExportUserRequest { env, user, after, include } = request.get_ref();
         // The roles with this permission also have it on documents.
         let call = self.authenticator.begin(&request, "PersonalData/ExportUser", Action::UserView, env).await?;
         let failed = |failure| call.status(failure);
@@ -290,13 +306,15 @@ impl PersonalData for PersonalDataService {
         if after.is_empty() {
             // An export has the documents that an unfinished erasure would keep, too.
             person.erasure.keep.clear();
-            (_, mentions) = self.survey(&call.scope, user, &person, false).await?;
+            person.erasure.remove.clear();
+            (_, mentions) = self.survey(&call.scope, user, &person, include, false).await?;
+            mentions.retain(|one| !one.is_dropped && !include.contains(&one.collection));
             call.audit(person.act("user.export")).await;
         } else {
             cursor = bson::deserialize_from_slice(after)
                 .map_err(|_| Status::invalid_argument("`after` is not the `next` of an earlier page"))?;
         }
-        self.export(&call.scope, person, cursor)
+        self.export(&call.scope, person, include, cursor)
             .await
             .map(|page| Response::new(proto::ExportUserResponse { mentions, ..page }))
             .map_err(failed)
@@ -306,13 +324,21 @@ impl PersonalData for PersonalDataService {
         &self,
         request: Request<proto::EraseUserRequest>,
     ) -> Result<Response<proto::EraseUserResponse>, Status> {
-        let proto::EraseUserRequest { env, user, keep, dry_run } = request.get_ref();
+        let proto::EraseUserRequest { env, user, keep, dry_run, remove } = request.get_ref();
         // The roles with this permission also have it on documents.
         let call = self.authenticator.begin(&request, "PersonalData/EraseUser", Action::UserChange, env).await?;
         let failed = |failure| call.status(failure);
         let mut person = self.person(&call.scope, user).await.map_err(failed)?;
+        if let Some(name) = remove.iter().find(|name| keep.contains(name)) {
+            let message = format!("collection `{name:.100}` is named both to keep and to remove; choose one");
+            return Err(Status::invalid_argument(message));
+        }
         person.erasure.keep.clone_from(keep);
-        let (collections, mentions) = self.survey(&call.scope, user, &person, true).await?;
+        // Restores must also repeat what an unfinished erasure has removed.
+        person.erasure.remove.retain(|name| !keep.contains(name) && !remove.contains(name));
+        person.erasure.remove.extend_from_slice(remove);
+        let named = [&keep[..], &remove[..]].concat();
+        let (collections, mentions) = self.survey(&call.scope, user, &person, &named, true).await?;
         let mut response = proto::EraseUserResponse {
             uid: person.uid.clone().unwrap_or_default(),
             owners: person.erasure.subject.owners.clone(),
@@ -323,6 +349,7 @@ impl PersonalData for PersonalDataService {
             was_disabled: person.is_disabled,
         };
         if !dry_run {
+            mentions::require_decisions(&response.mentions)?;
             // In a task of its own, so that it ends even if the caller stops waiting.
             let service = self.clone();
             let erased = tokio::spawn(async move {

@@ -1,9 +1,10 @@
 //! Finds and removes the documents of one person, in an environment or in the area of a restore.
 //!
-//! The app's documents are those whose `_openid` is the person's. The table of state says which system documents are. Every
-//! step can be repeated.
+//! The app's documents are those whose `_openid` is the person's, and those that name the person in a collection that the owner
+//! has chosen. The table of state says which system documents are. Every step can be repeated.
 
 mod history;
+mod mentions;
 
 use bson::{Bson, Document, doc};
 use serde::{Deserialize, Serialize};
@@ -12,6 +13,8 @@ use yunbase_base::state::{self, Subject, User};
 use yunbase_base::system_store::{Scope, SystemStore, or_empty, raw, record, unexpected};
 use yunbase_docdb_core::manage::{self, Dropped, dropped_area};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
+
+pub use self::mentions::Mention;
 
 /// Documents that one write changes. A document of the function log can have hundreds of kilobytes.
 const BATCH_DOCUMENTS: u64 = 50;
@@ -30,6 +33,9 @@ pub struct Erasure {
     pub subject: Subject,
     /// The collections whose documents are detached instead of removed.
     pub keep: Vec<String>,
+    /// The collections in which it also removes the documents that name the person in another field.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub remove: Vec<String>,
     /// If it keeps any: the app's other collections at the time.
     #[serde(default)]
     pub others: Vec<String>,
@@ -144,6 +150,9 @@ impl Erasure {
             Treatment::RemoveItems(list) => Some(doc! { "$pull": { list: self.subject.by_uid("user") } }),
             Treatment::Detach => Some(doc! { "$set": { "_openid": format!("erased:{}", self.id) } }),
         };
+        if self.remove.contains(&holding.name) {
+            Box::pin(self.remove_mentions(store, holding)).await?;
+        }
         let mut after = Vec::new();
         loop {
             let (found, next) = holding.page(store, &doc! { "_id": 1 }, after).await?;

@@ -22,9 +22,9 @@ const isHers = (document) => [uid, mei.openid, 'union-mei', 'of mei', EMAIL, '13
 const column = async (collection, field, name) => (await read(shop, collection, name)).map((document) => document[field]).sort();
 const erasures = async () => (await read(shop, '_sys.erasures')).filter(isHers);
 
-async function exported(id) {
+async function exported(id, ...flags) {
   const out = path.join(fs.mkdtempSync(path.join(scratch, 'export-')), 'out');
-  await shop.site.cli('user', 'export', id, '--out', out);
+  await shop.site.cli('user', 'export', id, '--out', out, ...flags);
   const lines = fs.readFileSync(path.join(out, 'documents.jsonl'), 'utf8').trim().split('\n').map((line) => JSON.parse(line));
   const files = filesIn(out).filter((file) => file.includes('/files/')).map((file) => [path.relative(out, file), fs.readFileSync(file, 'utf8')]);
   // An export adds an entry to the audit log.
@@ -109,7 +109,7 @@ test('a dry run counts, and nothing changes without --yes or with a wrong --keep
   const before = await stateOf(shop);
   const rows = await shop.site.rows('user', 'erase', EMAIL, '--keep', 'invoices', '--dry-run');
   const own = rows.filter(({ collection }) => !collection.startsWith('_sys.')).map(({ collection, dropped, documents, action }) => [collection, dropped, documents, action]);
-  assert.deepEqual(own.sort(), [['carts', true, 1, 'remove'], ['invoices', false, 1, 'detach'], ['messages', false, 1, 'remove'], ['orders', false, 2, 'remove']]);
+  assert.deepEqual(own.sort(), [['carts', true, 1, 'remove'], ['invoices', false, 1, 'detach'], ['messages', false, 1, 'remove'], ['orders', false, 2, 'remove'], ['reviews', false, 1, 'undecided']]);
   await shop.site.refuses(['user', 'erase', EMAIL], 6, /add --yes/);
   await shop.site.refuses(['user', 'erase', EMAIL, '--keep', 'invoice', '--yes'], 2, /no collection `invoice`/);
   assertRows(await stateOf(shop), ({ name }) => before[name]);
@@ -121,9 +121,9 @@ test("an erasure removes her data and nobody else's", async () => {
   const before = await stateOf(shop);
   // No end user can begin an upload in parts, and she has had neither an earlier account nor an erasure.
   const lacking = BACKED_UP.filter(({ name, user }) => !['Unrelated', 'Expires'].includes(user) && !before[name].some(isHers));
-  assert.deepEqual(lacking.map(({ name }) => name), ['_sys.removed_users', '_sys.erasures', '_sys.file_uploads']);
+  assert.deepEqual(lacking.map(({ name }) => name), ['_sys.removed_users', '_sys.bans', '_sys.erasures', '_sys.file_uploads']);
   assert.match(await site.cli('trace', requestId), /o-mei/);
-  await site.refuses(['user', 'erase', EMAIL, '--keep', 'invoices', '--yes'], 0, /these functions receive the erasure: forget/);
+  await site.refuses(['user', 'erase', EMAIL, '--keep', 'invoices', '--keep', 'reviews', '--yes'], 0, /these functions receive the erasure: forget/);
 
   const state = await assertErased();
   const without = (documents) => documents.filter((document) => !isHers(document));
@@ -188,7 +188,7 @@ test('she returns as a new user, and a later restore keeps what she writes', asy
   await shop.site.cli('user', 'delete', other.session.sub);
   const { lines } = await exported(other.session.sub);
   assert.equal(lines.filter(({ collection }) => collection === 'orders').length, 2);
-  await shop.site.cli('user', 'erase', other.session.sub, '--yes');
+  await shop.site.cli('user', 'erase', other.session.sub, '--keep', 'reviews', '--yes');
   await retry(async () => assert.deepEqual(await column('reviews', 'author'), [mei.openid]));
   assert.deepEqual(await column('orders', '_id'), ['after-returning']);
 });
@@ -200,28 +200,40 @@ test('documents of a user who never signed in are erased by the openid', async (
   assert.deepEqual(await column('orders', '_id'), ['after-returning']);
 });
 
-test('documents with her openid in another field are counted, and a lifted ban is named', async () => {
+test('an erasure refuses until the owner has decided about each collection that names her in any field', async () => {
   const { site } = shop;
   const { sub } = await shop.signIn('o-lan');
   const collections = {
-    addresses: [{ openid: 'o-lan', street: 'Tea Road' }, { openId: 'o-lan' }, { _openid: 'o-lan', openid: 'o-lan' }, { openid: 'o-other' }],
-    teams: [{ _openid: 'o-other', members: ['o-other', 'o-lan'] }, { _openid: ['o-other', 'o-lan'] }, { note: 'o-lan' }],
+    baskets: [{ _id: 'o-lan' }, { _id: 'o-other' }],
+    addresses: [{ _id: 'a', openid: 'o-lan', street: 'Tea Road' }, { _id: 'b', to: [{ buyer: `user/${sub}` }] }, { _id: 'hers', _openid: 'o-lan' }, { _id: 'other', openid: 'o-lana' }],
+    teams: [{ _id: 'a', _openid: 'o-other', likes: { 'o-lan': true } }, { _id: 'b', _openid: ['o-other', 'o-lan'] }],
   };
   for (const [collection, documents] of Object.entries(collections)) {
     await rpc('Data/Execute', { env, createCollection: { collection } });
     await rpc('Data/Execute', { env, insert: { collection, documents } });
   }
-  await rpc('Data/Execute', { env, setAccess: { collection: 'teams', access: { mode: 'CUSTOM', rule: { read: 'auth.openid in doc.members' } } } });
-  const counts = async (...words) => {
-    const { status, stderr } = await site.attempt(['user', ...words]);
-    assert.equal(status, 0, stderr);
-    const found = [...stderr.matchAll(/documents of (\w+) that name the user .* \((\d+)\); .* '(.*)'/g)];
-    for (const [, collection, count, filter] of found) assert.equal((await site.rows('db', 'find', collection, filter)).length, Number(count));
-    return { ...Object.fromEntries(found.map(([, collection, count]) => [collection, Number(count)])), isBanNamed: /lifts that ban/.test(stderr) };
-  };
-  assert.deepEqual(await counts('export', sub, '--dry-run'), { addresses: 2, teams: 2, isBanNamed: false });
-  assert.deepEqual(await counts('erase', sub, '--keep', 'addresses', '--dry-run'), { addresses: 3, teams: 2, isBanNamed: false });
-  await site.cli('user', 'disable', sub);
-  assert.deepEqual(await counts('erase', sub, '--yes'), { addresses: 2, teams: 2, isBanNamed: true });
-  assert.deepEqual(await counts('export', 'o-lan', '--dry-run'), { addresses: 2, teams: 2, isBanNamed: false });
+  const repo = ['--repo', path.join(scratch, 'mentions')];
+  await site.cli('backup', 'create', ...repo);
+  const left = () => Promise.all(Object.keys(collections).map((collection) => column(collection, '_id')));
+
+  const { stderr } = await site.attempt(['user', 'export', sub, '--dry-run']);
+  const found = [...stderr.matchAll(/documents of (\w+) that name the user \((\d+)\) .* '(.*)'/g)];
+  assert.deepEqual(found.map(([, collection, count]) => [collection, Number(count)]), [['addresses', 2], ['baskets', 1], ['teams', 2]]);
+  for (const [, collection, count, filter] of found) assert.equal((await site.rows('db', 'find', collection, filter)).length, Number(count));
+  const { lines } = await exported(sub, '--include', 'addresses', '--include', 'baskets');
+  assert.deepEqual(lines.filter(({ collection }) => collection in collections).map(({ document }) => document._id), ['hers', 'a', 'b', 'o-lan']);
+
+  const [erase, before] = [['user', 'erase', sub, '--yes', '--remove', 'addresses'], await left()];
+  await site.refuses(erase, 6, /`baskets` \(1 in _id\), `teams` \(2 in /);
+  await site.refuses([...erase, '--keep', 'addresses'], 2, /both/);
+  await assert.rejects(rpc('PersonalData/EraseUser', { env, user: sub }), /nothing was erased/);
+  assert.deepEqual(await left(), before);
+  assert.equal((await shop.signIn('o-lan')).sub, sub);
+
+  await site.cli(...erase, '--remove', 'baskets', '--keep', 'teams');
+  const expected = [['o-other'], ['other'], ['a', 'b']];
+  assert.deepEqual(await left(), expected);
+  assert.deepEqual(await site.rows('db', 'history', 'addresses', 'b'), []);
+  await site.cli('backup', 'restore', ...repo, '--yes');
+  assert.deepEqual(await left(), expected);
 });

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::{Value, json};
 use yunbase_base::collections::FILES;
-use yunbase_base::state::ERASURES;
 use yunbase_server_proto::{EraseUserRequest, ExportUserRequest, UserMentions};
 
 use super::Shared;
@@ -25,15 +24,21 @@ pub(super) struct ExportArgs {
     /// New or empty directory for `documents.jsonl` and the folder `files`
     #[arg(long, value_name = "DIR", required_unless_present = "dry_run")]
     out: Option<PathBuf>,
+    /// Also export the documents of this collection that name the user in another field than `_openid`; can be repeated
+    #[arg(long, value_name = "COLLECTION")]
+    include: Vec<String>,
 }
 
 #[derive(Debug, Args)]
 pub(super) struct EraseArgs {
     /// User id, username, e-mail address, phone number, openid, unionid or custom id
     user: String,
-    /// Keep the user's documents in this collection, under an `_openid` that no user has; can be repeated
+    /// Keep the documents of this collection, the user's own under an `_openid` that no user has; can be repeated
     #[arg(long, value_name = "COLLECTION")]
     keep: Vec<String>,
+    /// Also remove the documents of this collection that name the user in another field than `_openid`; can be repeated
+    #[arg(long, value_name = "COLLECTION")]
+    remove: Vec<String>,
     /// Confirm the erasure, which no restore undoes
     #[arg(long)]
     yes: bool,
@@ -54,19 +59,19 @@ fn create_in(folder: &Path) -> Result<(BufWriter<File>, PathBuf), CliError> {
     Ok((BufWriter::new(file.map_err(|error| unwritable(&path, &error))?), path))
 }
 
-/// Warns of each collection with documents that name the user, and says what becomes of them.
-fn warn_of(mentions: &[UserMentions], outcome: &str) {
-    for one in mentions {
-        let count = match one.is_counted {
-            true => one.documents.to_string(),
-            false => "if any; the search did not finish".to_owned(),
-        };
-        let (collection, fields) = (&one.collection, one.fields.join(" or "));
-        let filter = one.filter.replace('\'', "\\u0027");
-        print_warning(plain(&format!(
-            "documents of {collection} that name the user in {fields} {outcome} ({count}); find them with `yunbase db find {collection} '{filter}' --limit 0`"
-        )));
-    }
+/// Says what becomes of the documents of a collection that name the user, and how to see them.
+fn described(mentions: &UserMentions, outcome: &str) -> String {
+    let UserMentions { collection, documents, .. } = mentions;
+    let count = match mentions.is_counted {
+        true => documents.to_string(),
+        false => format!("{documents} or more; the search did not finish"),
+    };
+    let filter = mentions.filter.replace('\'', "\\u0027");
+    let examples = match mentions.is_dropped || *documents == 0 {
+        true => String::new(),
+        false => format!("; see the first with `yunbase db find {collection} '{filter}'`"),
+    };
+    plain(&format!("documents of {collection} that name the user ({count}) {outcome}{examples}"))
 }
 
 pub(super) async fn export(
@@ -74,9 +79,15 @@ pub(super) async fn export(
     (target, shared): (&Environment, &Shared),
     args: ExportArgs,
 ) -> Result<(), CliError> {
-    let mut request = ExportUserRequest { env: target.env.clone(), user: args.user, after: bytes::Bytes::new() };
+    let (env, after) = (target.env.clone(), bytes::Bytes::new());
+    let mut request = ExportUserRequest { env, user: args.user, after, include: args.include };
     let mut page = connection.export_user(request.clone()).await?;
-    warn_of(&page.mentions, "are not exported");
+    for one in &page.mentions {
+        print_warning(described(
+            one,
+            &format!("may be other users', and are exported only with `--include {}`", one.collection),
+        ));
+    }
     let folder = args.out.filter(|_| !shared.dry_run);
     let mut out = folder.as_deref().map(create_in).transpose()?;
     let (mut counts, mut paths) = (Vec::<(String, usize)>::new(), Vec::new());
@@ -120,7 +131,8 @@ pub(super) async fn erase(
     args: EraseArgs,
 ) -> Result<(), CliError> {
     let dry_run = shared.dry_run || !args.yes;
-    let request = EraseUserRequest { env: target.env.clone(), user: args.user, keep: args.keep, dry_run };
+    let request =
+        EraseUserRequest { env: target.env.clone(), user: args.user, keep: args.keep, remove: args.remove, dry_run };
     let erased = connection.erase_user(request).await.map_err(|status| {
         if !dry_run
             && matches!(
@@ -141,17 +153,17 @@ pub(super) async fn erase(
     };
     let verb = if dry_run { "would erase" } else { "erased" };
     eprintln!("{verb} {who} (_openid {}) in {}", plain(&erased.owners.join(", ")), target.describe());
-    match erased.functions.is_empty() {
-        true => print_note(format_args!(
-            "documents that name the user in another field than `_openid` stay; a function with a trigger on `{ERASURES}` can remove them"
-        )),
-        false => print_note(format_args!("these functions receive the erasure: {}", erased.functions.join(", "))),
+    if !erased.functions.is_empty() {
+        print_note(format_args!("these functions receive the erasure: {}", erased.functions.join(", ")));
     }
-    warn_of(&erased.mentions, "are not erased");
+    for one in erased.mentions.iter().filter(|one| one.action.is_empty()) {
+        print_warning(described(one, &format!("need `--remove {0}` or `--keep {0}`", one.collection)));
+    }
     if erased.was_disabled {
-        print_warning(
-            "the account is disabled, and the erasure lifts that ban: its owner can sign in again as a new user, whom `yunbase user disable` bans again",
-        );
+        print_note(format_args!(
+            "the ban of this disabled account stays; `yunbase user enable {}` lifts it",
+            erased.uid
+        ));
     }
     for node in &erased.silent_nodes {
         print_warning(format_args!(
@@ -167,9 +179,25 @@ pub(super) async fn erase(
             "reason": one.reason,
         })
     });
-    shared.output.printed(Printed::Rows(rows.collect()))?;
-    match args.yes || shared.dry_run {
-        true => Ok(()),
-        false => Err(CliError::new(Exit::Unsafe, "nothing was changed; add --yes to confirm")),
+    let mentions = erased.mentions.iter().map(|one| {
+        json!({
+            "collection": one.collection,
+            "dropped": one.is_dropped,
+            "documents": one.documents,
+            "action": if one.action.is_empty() { "undecided" } else { one.action.as_str() },
+            "reason": match one.is_counted {
+                true => format!("they name the user in {}", one.fields.join(", ")),
+                false => "the collection is too large to count the documents that name the user".to_owned(),
+            },
+        })
+    });
+    shared.output.printed(Printed::Rows(rows.chain(mentions).collect()))?;
+    if args.yes || shared.dry_run {
+        return Ok(());
     }
+    let message = match erased.mentions.iter().any(|one| one.action.is_empty()) {
+        true => "nothing was changed; name each of these collections with --remove or --keep, and add --yes to confirm",
+        false => "nothing was changed; add --yes to confirm",
+    };
+    Err(CliError::new(Exit::Unsafe, message))
 }

@@ -10,6 +10,7 @@ import { CopyAs } from '@/ui/Copy';
 import { Skeleton } from '@/ui/Progress';
 import { Tabs } from '@/ui/Tabs';
 import { CreateUser } from './CreateUser';
+import { LiftBan } from './LiftBan';
 import { SignInMethods } from './signIn/SignInMethods';
 import { UserList } from './UserList';
 
@@ -27,6 +28,7 @@ export default function UsersPage() {
   } = usePlace();
   const { whyNot } = useAccess();
   const [isCreating, setCreating] = useState(false);
+  const [isLifting, setLifting] = useState(false);
   const [made, setMade] = useState(0);
   const tab = segment === SEGMENTS.signIn ? 'signIn' : segment === SEGMENTS.activity ? 'activity' : 'users';
   const create = () => {
@@ -42,6 +44,9 @@ export default function UsersPage() {
       actions={
         <>
           <CopyAs of={{ method: 'Auth/ListUsers', request: { env } }} />
+          <Button small whyNot={whyNot('user.change')} onPress={() => setLifting(true)}>
+            {t('ban.lift')}
+          </Button>
           <Button small kind="primary" icon={UserPlus} whyNot={whyNot('user.change')} onPress={create}>
             {t('create')}
           </Button>
@@ -67,6 +72,7 @@ export default function UsersPage() {
         )}
         {tab === 'signIn' && <SignInMethods />}
       </Tabs>
+      {isLifting && <LiftBan onClose={() => setLifting(false)} />}
       {isCreating && (
         <CreateUser
           onClose={() => setCreating(false)}

@@ -2,7 +2,7 @@
 
 use yunbase_base::call::{Failure, is_system};
 use yunbase_base::system_store::{SystemStore, or_empty};
-use yunbase_docdb_core::history::{Person, Request, Step, Traces};
+use yunbase_docdb_core::history::{Request, Step, Traces};
 
 use super::{Erasure, Holding};
 
@@ -28,15 +28,10 @@ impl Erasure {
         if is_system(&holding.name) {
             return Ok(false);
         }
-        let person = Person {
-            ids: [&self.subject.owners[..], &self.subject.uids[..]].concat(),
-            owner_fields: vec!["_openid".to_owned()],
-        };
         let (scope, name) = (&holding.scope, &holding.stored_name);
         let (mut from, mut has_found) = (Default::default(), false);
         loop {
-            let person = person.clone();
-            let find = Request::Traces { person, from }.into_op(name);
+            let find = Request::Traces { person: self.person(), from }.into_op(name);
             let Traces { documents, next } = store.run(scope, find).await?.try_into()?;
             if !documents.is_empty() {
                 if !deletes {

@@ -27,7 +27,7 @@ export function DeleteUser({ user, onClose, onDone }: { user: EndUser; onClose: 
       title={t('deleteTitle')}
       name={name}
       losses={[t('lostUser'), ...(sessions ? [t('lostSessions', { count: sessions })] : [])]}
-      remedy={t('keptDocuments')}
+      remedy={user.disabled ? t('ban.outlastsDeletion') : t('keptDocuments')}
       action={t('common:delete')}
       onConfirm={() => remove.mutateAsync()}
     />

@@ -1,5 +1,5 @@
 import { Download, Eraser } from 'lucide-react';
-import { useState } from 'react';
+import { type ReactNode, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
 import { useCall, useChange } from '@/api/hooks';
@@ -16,10 +16,9 @@ import { Skeleton } from '@/ui/Progress';
 import { saveFile } from '@/ui/saveFile';
 import { Table } from '@/ui/Table';
 import { Text } from '@/ui/Text';
-import { ExportTooLarge, exportUser, FILE_BYTES_MAX } from './exportUser';
+import { ExportTooLarge, exportUser, FILE_BYTES_MAX, TIMEOUT_MS } from './exportUser';
 
-/** An erasure reads every collection. */
-const TIMEOUT_MS = 120_000;
+const toggled = (list: string[], name: string, isIn: boolean) => [...list.filter((one) => one !== name), ...(isIn ? [name] : [])];
 
 /** Exports or erases everything that belongs to a user. */
 export function PersonalData({ user, onErased }: { user: EndUser; onErased: () => void }) {
@@ -30,13 +29,14 @@ export function PersonalData({ user, onErased }: { user: EndUser; onErased: () =
   const [isExporting, setExporting] = useState(false);
   const [error, setError] = useState<unknown>();
   const [omitted, setOmitted] = useState<UserMentions[]>([]);
+  const [include, setInclude] = useState<string[]>([]);
   const save = async () => {
     setExporting(true);
     setError(undefined);
     try {
-      const { archive, mentions } = await exportUser(env, user.uid);
+      const { archive, mentions } = await exportUser(env, user.uid, include);
       saveFile(`user-${user.uid}.zip`, archive);
-      setOmitted(mentions);
+      setOmitted([...omitted.filter(({ collection }) => include.includes(collection)), ...mentions]);
     } catch (cause) {
       setError(cause);
     } finally {
@@ -58,7 +58,15 @@ export function PersonalData({ user, onErased }: { user: EndUser; onErased: () =
       }
     >
       <p>{t('text')}</p>
-      <Mentions title={t('notExported')} mentions={omitted} />
+      <Mentions
+        title={t('notExported')}
+        mentions={omitted}
+        choice={({ collection }) => (
+          <Checkbox isSelected={include.includes(collection)} onChange={(isIn) => setInclude(toggled(include, collection, isIn))}>
+            {t('include')}
+          </Checkbox>
+        )}
+      />
       {error instanceof ExportTooLarge ? (
         <Note tone="warn">{t('tooLarge', { mib: FILE_BYTES_MAX >> 20 })}</Note>
       ) : (
@@ -69,17 +77,39 @@ export function PersonalData({ user, onErased }: { user: EndUser; onErased: () =
   );
 }
 
-/** The documents that name the user in another field than her own `_openid`. */
-function Mentions({ title, mentions }: { title: string; mentions: readonly UserMentions[] }) {
+interface MentionsProps {
+  title: string;
+  mentions: UserMentions[];
+  choice: (mentions: UserMentions) => ReactNode;
+}
+
+/** The documents that name the user in another field than her own `_openid`, with a choice for each collection. */
+function Mentions({ title, mentions, choice }: MentionsProps) {
   const { t } = useTranslation('users', { keyPrefix: 'personal' });
   if (mentions.length === 0) return null;
-  const lines = mentions.map(({ collection, documents, isCounted, fields }) =>
-    t(isCounted ? 'mentions' : 'mentionsUncounted', { collection, documents, fields: fields.join(', ') }),
-  );
   return (
-    <Note tone="warn">
-      <Text lines>{[title, ...lines].join('\n')}</Text>
-    </Note>
+    <>
+      <Note tone="warn">{title}</Note>
+      <Table
+        label={title}
+        rows={mentions}
+        rowKey={(row) => String(mentions.indexOf(row))}
+        columns={[
+          {
+            id: 'collection',
+            title: t('collection'),
+            render: ({ collection, isDropped }) => <Text code>{isDropped ? t('dropped', { collection }) : collection}</Text>,
+          },
+          {
+            id: 'documents',
+            title: t('documents'),
+            render: ({ documents, isCounted }) => (isCounted ? documents : t('uncounted')),
+          },
+          { id: 'fields', title: t('fields'), render: ({ fields }) => <Text code>{fields.join(', ')}</Text> },
+          { id: 'choice', title: t('treatment'), render: choice },
+        ]}
+      />
+    </>
   );
 }
 
@@ -89,33 +119,41 @@ function Erase({ user, onClose, onDone }: { user: EndUser; onClose: () => void; 
   const name = user.username || user.uid;
   const [typed, setTyped] = useState('');
   const [keep, setKeep] = useState<string[]>([]);
+  const [remove, setRemove] = useState<string[]>([]);
   const { data, error, refetch } = useCall(
     'PersonalData/EraseUser',
     { env, user: user.uid, dryRun: true },
     { timeoutMs: TIMEOUT_MS },
   );
-  // A kept document still names the user in its other fields.
-  const withKept = useCall('PersonalData/EraseUser', keep.length > 0 ? { env, user: user.uid, keep, dryRun: true } : undefined, {
-    timeoutMs: TIMEOUT_MS,
-  });
-  const erase = useChange(() => call('PersonalData/EraseUser', { env, user: user.uid, keep }, { timeoutMs: TIMEOUT_MS }), {
-    refreshes: ['Auth/ListUsers', 'Audit/ReadAudit'],
-    onDone: ({ silentNodes }) => {
-      notify(silentNodes.length > 0 ? t('erasedExceptTraces', { nodes: silentNodes.join(', ') }) : t('erased'));
-      onDone();
+  const undecided = data?.mentions.find(({ collection }) => !keep.includes(collection) && !remove.includes(collection));
+  const erase = useChange(
+    () => call('PersonalData/EraseUser', { env, user: user.uid, keep, remove }, { timeoutMs: TIMEOUT_MS }),
+    {
+      refreshes: ['Auth/ListUsers', 'Audit/ReadAudit'],
+      onDone: ({ silentNodes }) => {
+        notify(silentNodes.length > 0 ? t('erasedExceptTraces', { nodes: silentNodes.join(', ') }) : t('erased'));
+        onDone();
+      },
+      quiet: true,
     },
-    quiet: true,
-  });
+  );
+  const decide = (collection: string, isKept: boolean, isRemoved: boolean) => {
+    setKeep(toggled(keep, collection, isKept));
+    setRemove(toggled(remove, collection, isRemoved));
+  };
+  const keeping = (collection: string) => (
+    <Checkbox isSelected={keep.includes(collection)} onChange={(isKept) => decide(collection, isKept, false)}>
+      {t('keep')}
+    </Checkbox>
+  );
+  const removing = (collection: string) => (
+    <Checkbox isSelected={remove.includes(collection)} onChange={(isRemoved) => decide(collection, false, isRemoved)}>
+      {t('remove')}
+    </Checkbox>
+  );
   const treatment = ({ collection, action }: ErasedCollection) => {
     if (action === 'retain') return t('retained');
-    if (collection.startsWith('_sys.')) return t('removed');
-    const choose = (isKept: boolean) =>
-      setKeep([...keep.filter((other) => other !== collection), ...(isKept ? [collection] : [])]);
-    return (
-      <Checkbox isSelected={keep.includes(collection)} onChange={choose}>
-        {t('keep')}
-      </Checkbox>
-    );
+    return collection.startsWith('_sys.') ? t('removed') : keeping(collection);
   };
   return (
     <FormDialog
@@ -123,7 +161,9 @@ function Erase({ user, onClose, onDone }: { user: EndUser; onClose: () => void; 
       width="medium"
       title={t('eraseTitle')}
       action={t('erase')}
-      whyNot={data && typed === name ? undefined : t('type', { name })}
+      whyNot={
+        undecided ? t('decide', { collection: undecided.collection }) : data && typed === name ? undefined : t('type', { name })
+      }
       onSubmit={() => erase.mutateAsync()}
       onClose={onClose}
     >
@@ -146,9 +186,18 @@ function Erase({ user, onClose, onDone }: { user: EndUser; onClose: () => void; 
               { id: 'treatment', title: t('treatment'), render: treatment },
             ]}
           />
-          <Mentions title={t('notErased')} mentions={(withKept.data ?? data).mentions ?? []} />
-          {data.wasDisabled && <Note tone="warn">{t('banLifted')}</Note>}
-          <Note>{data.functions.length > 0 ? t('functions', { list: data.functions.join(', ') }) : t('noFunctions')}</Note>
+          <Mentions
+            title={t('mentioned')}
+            mentions={data.mentions}
+            choice={({ collection }) => (
+              <>
+                {keeping(collection)}
+                {removing(collection)}
+              </>
+            )}
+          />
+          {data.wasDisabled && <Note>{t('banStays')}</Note>}
+          {data.functions.length > 0 && <Note>{t('functions', { list: data.functions.join(', ') })}</Note>}
         </>
       )}
       <TextField code label={t('type', { name })} value={typed} onChange={setTyped} />

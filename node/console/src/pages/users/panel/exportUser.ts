@@ -7,6 +7,9 @@ import type { UserMentions } from '@/api/types';
 /** The archive is built in the page's memory. */
 export const FILE_BYTES_MAX = 256 << 20;
 
+/** An export and an erasure read every collection. */
+export const TIMEOUT_MS = 120_000;
+
 export class ExportTooLarge extends Error {}
 
 /** Users choose their paths, and none may lead out of the folder that the archive is unpacked into. */
@@ -23,14 +26,22 @@ async function content(env: string, path: string): Promise<Uint8Array> {
   return new Uint8Array(await response.arrayBuffer());
 }
 
-/** The archive, and the documents that name the user but are not in it. */
-export async function exportUser(env: string, user: string): Promise<{ archive: Blob; mentions: UserMentions[] }> {
+/** The archive, and the documents that name the user but are not in it. Those of the collections in `include` are. */
+export async function exportUser(
+  env: string,
+  user: string,
+  include: string[],
+): Promise<{ archive: Blob; mentions: UserMentions[] }> {
   const mentions: UserMentions[] = [];
   const lines: string[] = [];
   const files: { _id: string; size: number }[] = [];
   let after = '';
   do {
-    const page = await call('PersonalData/ExportUser', { env, user, after }, { repeatable: true });
+    const page = await call(
+      'PersonalData/ExportUser',
+      { env, user, after, include },
+      { repeatable: true, timeoutMs: TIMEOUT_MS },
+    );
     for (const document of page.documents) {
       lines.push(`{"collection":${JSON.stringify(page.collection)},"document":${document}}\n`);
       if (page.collection === '_sys.files') files.push(JSON.parse(document));
