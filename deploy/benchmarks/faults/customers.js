@@ -6,6 +6,7 @@ const { randomBytes, randomInt } = require('node:crypto');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { until } = require('../../../node/tests/lib/wait');
 const { createWx } = require('../../../node/tests/clients/mini-program/wx');
+const { ORDER_KINDS } = require('./figures');
 const { APPID, ENV } = require('./shop');
 
 /**
@@ -17,12 +18,13 @@ const { APPID, ENV } = require('./shop');
  * @property {number} workMs How long the function waits on purpose.
  * @property {string} [openid]
  * @property {string} [error]
+ * @property {string} [code] The server's code of that error.
  *
  * @typedef {{seenAt: Map<number, number>, endedAt?: number, error?: string}} Watch When it showed each order.
  * @typedef {{openid: string, wx: any, db: any}} Phone
  */
 
-const MIX = ['order', 'read', 'upload', 'order', 'read', 'sign-in', 'order', 'read', 'watch', 'read'];
+const MIX = ['order', 'read', 'upload', 'repeatable', 'read', 'sign-in', 'order', 'read', 'watch', 'repeatable'];
 const PHONES = 12;
 const WATCHES = 6;
 /** Below the 1,000 new users that one address may create. */
@@ -91,10 +93,12 @@ class Customers {
     return send({ ...options, complete });
   };
 
-  /** Signs the first phones in, starts the function's workers, and opens the lasting watches. */
-  async enter() {
+  /** Signs the first phones in, starts the workers of these functions, and opens the lasting watches. */
+  async enter(functions = ['order']) {
     await Promise.all(Array.from({ length: PHONES }, () => this.#act('sign-in', this.#launch())));
-    await Promise.all(this.phones.slice(0, 3).map(({ wx }) => wx.cloud.callFunction({ name: 'order', data: { batch: 'warm-up', number: 0, workMs: 0 } })));
+    for (const name of functions) {
+      await Promise.all(this.phones.slice(0, 3).map(({ wx }) => wx.cloud.callFunction({ name, data: { batch: 'warm-up', number: 0, workMs: 0 } })));
+    }
     // In turn, so that a proxy spreads them over the nodes.
     for (const phone of this.phones.slice(0, WATCHES)) await this.#watchOrders(phone);
   }
@@ -126,8 +130,8 @@ class Customers {
   async #act(kind, phone, number = 0, workMs = 0) {
     const { openid, wx, db } = phone;
     const item = db.collection('items').where({ _id: 'tea' });
-    if (kind === 'order') {
-      assert.deepEqual((await wx.cloud.callFunction({ name: 'order', data: { batch: this.batch, number, workMs } })).result, { number, openid });
+    if (ORDER_KINDS.includes(kind)) {
+      assert.deepEqual((await wx.cloud.callFunction({ name: kind, data: { batch: this.batch, number, workMs } })).result, { number, openid });
     } else if (kind === 'write') {
       await db.collection('notes').add({ data: { batch: this.batch, number } });
     } else if (kind === 'upload') {
@@ -147,12 +151,15 @@ class Customers {
    * Starts a call. A sign-in is the first read of a new phone, which then stays.
    * @param {string} kind
    */
-  send(kind, dueAt = Date.now(), workMs = kind === 'order' ? WORK_MS : 0) {
+  send(kind, dueAt = Date.now(), workMs = ORDER_KINDS.includes(kind) ? WORK_MS : 0) {
     const phone = kind === 'sign-in' ? this.#launch() : this.phones[randomInt(this.phones.length)];
     /** @type {Call} */
     const call = { kind, number: this.calls.length, openid: phone.openid, dueAt, endedAt: Infinity, workMs };
     this.calls.push(call);
-    const outcome = this.#act(kind, phone, call.number, workMs).catch((error) => `${error.errMsg ?? error.message} ${error.requestID ?? ''}`.trim());
+    const outcome = this.#act(kind, phone, call.number, workMs).catch((error) => {
+      call.code = error.cause?.code;
+      return `${error.errMsg ?? error.message} ${error.requestID ?? ''}`.trim();
+    });
     const timeout = sleep(CALL_TIMEOUT_MS, 'the call never ended', { ref: false });
     this.#pending.push(Promise.race([outcome, timeout]).then((error) => Object.assign(call, { error, endedAt: Date.now() })));
   }
@@ -168,7 +175,7 @@ class Customers {
       this.send(mix[turn % mix.length], Math.round(dueAt));
     }
     await Promise.all(this.#pending);
-    const placed = this.calls.filter(({ kind, error }) => kind === 'order' && !error);
+    const placed = this.calls.filter(({ kind, error }) => ORDER_KINDS.includes(kind) && !error);
     await Promise.all(this.watches.map((watch) => until(() => watch.error || placed.every(({ number }) => watch.seenAt.has(number)), { timeoutMs: CATCH_UP_MS })
       .catch(() => Object.assign(watch, { endedAt: Date.now(), error: 'the watch never showed an order' }))));
   }

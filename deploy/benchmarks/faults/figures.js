@@ -3,6 +3,8 @@
 
 /** @typedef {{number: number, createdAt: number, isConfirmed?: boolean}} Order */
 
+/** The kinds of calls that place an order, each through the function of that name. */
+const ORDER_KINDS = ['order', 'repeatable'];
 /** How long the cluster and the client have to get around a fault. */
 const GRACE_MS = 10_000;
 /** How far `serverDate()` may lie outside its call. */
@@ -17,15 +19,19 @@ const longest = (waitsMs) => waitsMs.reduce((most, ms) => Math.max(most, ms), 0)
 const repeated = (orders) => new Set(orders.map(({ number }) => number).filter((number, at, all) => all.indexOf(number) < at)).size;
 
 /**
- * A lasting watch counts as one call, which is due when it fails.
+ * A lasting watch counts as one call, which is due when it fails. An order counts as cut off, and not as failed, if its function is
+ * not `repeatable`, its caller was told that the outcome is unknown, and its first write is stored.
  * @param {Pick<import('./customers').Customers, 'calls' | 'watches'>} record
  * @param {Order[]} plain The stored orders of a plain `add`.
  * @param {Order[]} keyed Those whose `_id` is the request id.
  * @param {number} faultAt
  */
 function figuresOf({ calls, watches }, plain, keyed, faultAt) {
-  const failures = [...calls, ...watches.map(({ endedAt = 0, error }) => ({ kind: 'lasting watch', dueAt: endedAt, error }))].filter(({ error }) => error);
-  const placed = calls.filter(({ kind, error }) => kind === 'order' && !error);
+  const cutOff = calls.filter(({ kind, number, code }) => kind === 'order' && code === 'OUTCOME_UNKNOWN' && plain.some((order) => order.number === number));
+  const failures = [...calls.filter((call) => !cutOff.includes(call)), ...watches.map(({ endedAt = 0, error }) => ({ kind: 'lasting watch', dueAt: endedAt, error }))].filter(({ error }) => error);
+  const placed = calls.filter(({ kind, error }) => ORDER_KINDS.includes(kind) && !error);
+  const isStored = (/** @type {{kind: string, number: number}} */ { kind, number }) => keyed.some((order) => order.number === number)
+    && (kind === 'order' ? plain : keyed).some((order) => order.number === number && order.isConfirmed);
   const misdated = calls.filter(({ number, dueAt, endedAt, error }) => [...plain, ...keyed].some((order) => order.number === number
     && (order.createdAt < dueAt - DATE_TOLERANCE_MS || order.createdAt > (error ? Date.now() : endedAt) + DATE_TOLERANCE_MS)));
   const late = (/** @type {{dueAt: number}[]} */ some) => some.filter(({ dueAt }) => dueAt >= faultAt + GRACE_MS).length;
@@ -33,11 +39,13 @@ function figuresOf({ calls, watches }, plain, keyed, faultAt) {
     calls: calls.length + watches.length,
     failed: failures.length,
     failed_late: late(failures),
+    failed_repeatable: failures.filter(({ kind }) => kind === 'repeatable').length,
+    cut_off: cutOff.length,
     failed_kinds: [...new Set(failures.map(({ kind }) => kind))],
     call_wait_s: longest(calls.map(({ dueAt, endedAt, workMs }) => endedAt - dueAt - workMs)),
     watch_wait_s: longest(watches.flatMap((watch) => placed.map(({ number, endedAt }) => (watch.seenAt.get(number) ?? watch.endedAt ?? Date.now()) - endedAt))),
     orders: placed.length,
-    lost: placed.filter(({ number }) => !plain.some((order) => order.number === number && order.isConfirmed) || !keyed.some((order) => order.number === number)).length,
+    lost: placed.filter((call) => !isStored(call)).length,
     twice_plain: repeated(plain),
     twice_keyed: repeated(keyed),
     misdated: misdated.length,
@@ -49,19 +57,19 @@ function figuresOf({ calls, watches }, plain, keyed, faultAt) {
  * Describes each target that a row missed.
  * @param {import('./faults').Row} row
  * @param {import('./trial').Result} result
- * @param {number} [slack] Multiplies the permitted waits.
+ * @param {number} [slack] Multiplies the permitted waits. Above 1, calls through a proxy may also fail in the first seconds of a fault.
  */
 function missesOf({ fault, role, mayGoUnreported }, { entries, nodes, alerts }, slack = 1) {
   /** @type {unknown[]} */
   const misses = [];
   for (const [entry, figures] of Object.entries(entries)) {
-    const { failed, failed_late, lost, twice_plain, twice_keyed, misdated_late } = figures;
+    const { failed, failed_late, cut_off, lost, twice_plain, twice_keyed, misdated_late } = figures;
     const wait = Math.max(figures.call_wait_s, figures.watch_wait_s);
-    const always = [lost && `${lost} lost`, twice_keyed && `${twice_keyed} placed twice with the request id`];
+    const always = [lost && `${lost} lost`, twice_plain && `${twice_plain} placed twice`, twice_keyed && `${twice_keyed} placed twice with the request id`];
     const ofOneNode = [
-      entry === 'urls' || fault === 'restart' ? failed && `${failed} failed` : failed_late && `${failed_late} failed late`,
+      slack === 1 || entry === 'urls' || fault === 'restart' ? failed && `${failed} failed` : failed_late && `${failed_late} failed late`,
       wait > slack * WAIT_S_MAX[entry] && `a wait of ${wait.toFixed(1)} s`,
-      fault === 'restart' && twice_plain && `${twice_plain} placed twice`,
+      fault === 'restart' && cut_off && `${cut_off} cut off`,
       misdated_late && `${misdated_late} misdated late`,
     ];
     misses.push(...[...always, ...role === 'all' ? [] : ofOneNode].map((miss) => miss && `${miss} through ${entry}`));
@@ -78,4 +86,4 @@ function missesOf({ fault, role, mayGoUnreported }, { entries, nodes, alerts }, 
   return misses.filter(Boolean).map(String);
 }
 
-module.exports = { figuresOf, missesOf };
+module.exports = { ORDER_KINDS, figuresOf, missesOf };

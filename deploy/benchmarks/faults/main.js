@@ -18,7 +18,7 @@ const FAULT_SECONDS = 24;
 const RATE = 6;
 const ROOT = `${__dirname}/../../..`;
 
-/** Returns whether every row ran to its end and lost no order. */
+/** Returns whether every row ran to its end and neither lost an order nor stored one twice. */
 async function main() {
   const names = ['work', 'out', 'only', 'seconds', 'rate', 'client', 'proxies'];
   const options = /** @type {Record<string, string>} */ (parseArgs({ options: Object.fromEntries(names.map((name) => [name, { type: 'string' }])) }).values);
@@ -47,7 +47,7 @@ async function main() {
     for (const host of shop?.hosts ?? []) fs.writeFileSync(`${out}/node${host.id}.log`, host.takeLog());
     fs.writeFileSync(`${out}/result.json`, `${JSON.stringify({ name: row.id, ...binary, build, seconds, rate, error, ...result })}\n`);
     console.error(`${row.id} (${Math.round((Date.now() - began) / 1000)} s): ${result ? missesOf(row, result).join('; ') || 'meets the targets' : error}`);
-    if (!result || Object.values(result.entries).some(({ lost }) => lost)) isValid = false;
+    if (!result || Object.values(result.entries).some(({ lost, twice_plain, twice_keyed }) => lost + twice_plain + twice_keyed > 0)) isValid = false;
     // A shared fault can have effects that outlast it, such as dates in the future.
     if (!result || row.role === 'all') {
       await shop?.close();

@@ -21,25 +21,30 @@ const APPID = 'wx0000000000000001';
 const ALERT_DELAY_S = 3;
 const RECOVERY = { timeoutMs: 90_000, intervalMs: 700 };
 
-/** Places each order with a plain `add` and as docs/guides/functions.md recommends, waits as for WeChat Pay, and confirms it. */
-const ORDER_FUNCTION = `const cloud = require('wx-server-sdk');
+/**
+ * A function that stores an order under its request id, as docs/guides/functions.md recommends, waits as for WeChat Pay, and confirms it.
+ * @param {boolean} addsPlainly Whether it first stores a copy with a plain `add`, which makes it unsafe to repeat.
+ */
+const orderFunction = (addsPlainly) => `const cloud = require('wx-server-sdk');
 cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
 const db = cloud.database();
 exports.main = async ({ batch, number, workMs }, context) => {
   const order = { batch, number, createdAt: db.serverDate() };
-  const { _id } = await db.collection('plain').add({ data: order });
   const { OPENID: openid } = cloud.getWXContext();
   const key = { _id: openid + '-' + context.request_id };
+  const { _id } = ${addsPlainly ? "await db.collection('plain').add({ data: order })" : 'key'};
   try {
     await db.collection('keyed').add({ data: { ...key, ...order } });
   } catch (error) {
     if ((await db.collection('keyed').where(key).count()).total === 0) throw error;
   }
   await new Promise((resolve) => setTimeout(resolve, workMs));
-  await db.collection('plain').doc(_id).update({ data: { isConfirmed: true } });
+  await db.collection('${addsPlainly ? 'plain' : 'keyed'}').doc(_id).update({ data: { isConfirmed: true } });
   return { number, openid };
 };
 `;
+const ORDER_FUNCTION = orderFunction(true);
+const FUNCTIONS = { order: { source: ORDER_FUNCTION, config: {} }, repeatable: { source: orderFunction(false), config: { repeatable: true } } };
 
 /** @param {net.Server} server */
 async function listen(server) {
@@ -104,9 +109,11 @@ class Shop {
     }));
     await first.cli('db', 'index', 'create', 'keyed', 'batch');
     await first.cli('db', 'insert', 'items', '{"_id": "tea"}');
-    fs.mkdirSync(`${folder}/order`, { recursive: true });
-    fs.writeFileSync(`${folder}/order/index.js`, ORDER_FUNCTION);
-    fs.writeFileSync(`${folder}/order/config.json`, '{"timeout": 20}');
+    for (const [name, { source, config }] of Object.entries(FUNCTIONS)) {
+      fs.mkdirSync(`${folder}/${name}`, { recursive: true });
+      fs.writeFileSync(`${folder}/${name}/index.js`, source);
+      fs.writeFileSync(`${folder}/${name}/config.json`, JSON.stringify({ timeout: 20, ...config }));
+    }
     await first.cli('deploy', folder);
   }
 

@@ -6,7 +6,7 @@ const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { retry } = require('../../../node/tests/lib/wait');
 const { Customers } = require('./customers');
-const { figuresOf } = require('./figures');
+const { ORDER_KINDS, figuresOf } = require('./figures');
 const { PROXY_URLS, startProxies } = require('./proxies');
 
 /**
@@ -32,6 +32,9 @@ const PROBE_TIMEOUT_MS = 3000;
 const ALERT_WAIT_MS = 40_000;
 /** The owner's commands start this long before the repair, which waits for them. */
 const INSPECTION_MS = 4000;
+/** At the usual rates, few faults would meet an order between its writes. These orders are halfway through their wait when it begins. */
+const EXPOSED_ORDER_MS = 1000;
+const EXPOSED_ORDERS = 3;
 
 /**
  * @param {Host} host
@@ -68,6 +71,10 @@ async function holdFault(shop, row, entries, seconds) {
   const regainRole = async () => row.role === 'leader' && retry(() => third.cli('cluster', 'transfer', String(group), String(leader.id)), { intervalMs: PROBE_INTERVAL_MS });
   const [earlierAlerts, end] = [shop.alerts.length, new AbortController()];
   const fired = () => shop.alerts.slice(earlierAlerts).filter(({ status }) => status === 'firing');
+  for (const entry of entries) {
+    for (const kind of ORDER_KINDS) for (let count = 0; count < EXPOSED_ORDERS; count++) entry.send(kind, Date.now(), EXPOSED_ORDER_MS);
+  }
+  await sleep(EXPOSED_ORDER_MS / 2);
   const repairs = [];
   for (const host of row.role === 'all' ? hosts : [hosts[0]]) {
     repairs.push(await row.inject({ host, others: hosts.filter((other) => other !== host), network: shop.network, entries, regainRole }));
@@ -119,7 +126,7 @@ async function runRow(shop, row, { seconds, rate, loadClient, proxies: shipped, 
   const [customers, end] = [[...entries.values()], new AbortController()];
   try {
     await Promise.all([proxies.nginx.ready(PROXY_URLS.nginx), proxies.Caddy.ready(PROXY_URLS.Caddy)]);
-    await Promise.all([shop.healthy(), shop.quiet(), ...customers.map((entry) => entry.enter())]);
+    await Promise.all([shop.healthy(), shop.quiet(), ...customers.map((entry) => entry.enter(ORDER_KINDS))]);
     const visits = customers.map((entry) => entry.visit(rate, end.signal));
     await sleep(MARGIN_MS);
     const observed = await holdFault(shop, row, customers, seconds);

@@ -20,7 +20,7 @@ function phoneCells({ entries }) {
   const all = Object.values(entries);
   const counts = (/** @type {keyof Figures} */ field) => each(all.map((figures) => figures[field]));
   const cells = all.map(({ failed, failed_late, call_wait_s, watch_wait_s }) => `${failed ? `**${failed}** (${failed_late})` : 0} / ${call_wait_s.toFixed(1)} / ${watch_wait_s.toFixed(1)}`);
-  return [counts('calls'), ...cells, counts('lost'), counts('twice_plain'), counts('twice_keyed'), counts('misdated')];
+  return [counts('calls'), ...cells, counts('cut_off'), counts('failed_repeatable'), counts('lost'), counts('twice_plain'), counts('twice_keyed'), counts('misdated')];
 }
 
 /** @param {import('../faults/trial').Readiness} changes */
@@ -59,7 +59,7 @@ function report(results) {
   const text = paragraphs(
     `Measured with ${distinct(values('version'), ' and ')}${builds > 1 ? ` (${builds} builds)` : ''}, at ${distinct(values('rate'), ' or ')} calls a second `
       + `through each entry, with faults of ${distinct(values('seconds'), ' or ')} s. ${integer(orders)} orders were acknowledged.`,
-    table(['Fault', 'Node', 'Calls', '`urls`', 'nginx', 'Caddy', 'Lost', 'Twice: `add`', 'Twice: request id', 'Misdated'],
+    table(['Fault', 'Node', 'Calls', '`urls`', 'nginx', 'Caddy', 'Cut off after a write', 'Failed: `repeatable`', 'Lost', 'Twice: `add`', 'Twice: request id', 'Misdated'],
       finished.map(({ row, run }) => [row.title, row.role, ...phoneCells(run)])),
     table(['Fault', 'Node', '`/readyz`', '`status --check`', 'Its first finding on the third node', '`can-stop`', 'Alerts'],
       finished.map(({ row, run }) => [row.title, row.role === 'all' ? 'all' : `${row.role} (${run.nodes[0].id})`, ...ownerCells(run)])),

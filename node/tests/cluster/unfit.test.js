@@ -1,6 +1,6 @@
 'use strict';
 // A node that still answers, but has a fault of its network, disk, clock or runtime. Each row must meet the targets of
-// docs/reference/benchmarks.md: no late failure, no long wait, no lost or misdated order, and a failing `status --check` on every node.
+// docs/reference/benchmarks.md: no late failure, no long wait, no lost, repeated or misdated order, and a failing `status --check` on every node.
 
 const assert = require('node:assert/strict');
 const { test } = require('node:test');
