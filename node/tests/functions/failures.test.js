@@ -121,6 +121,12 @@ test('a second rollback returns to the good version, and names its timer and the
   assert.equal((await attempt('fn', 'rollback', 'remind', '--dry-run')).status, 4);
 });
 
+test('a renamed function is not deployed beside the old one, which has the same timer', async () => {
+  const triggers = [{ name: 'daily', type: 'timer', config: '0 0 9 * * * *' }];
+  await assert.rejects(deploy('renamed', 'exports.main = async () => 1', { triggers }), /`renamed` has the trigger `daily` of `remind`.*yunbase fn delete remind/);
+  assert.doesNotMatch(await cluster.cli('fn', 'list'), /renamed/);
+});
+
 test('a deploy of the whole project warns of a function that has left it and still has a timer', async () => {
   const warning = /function `remind` is not in this project, but its triggers still run: daily/;
   assert.match(await deploy('sendReminders', 'exports.main = async () => 1'), warning);

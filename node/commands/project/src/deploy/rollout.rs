@@ -83,6 +83,7 @@ pub(crate) async fn roll_out(project: Project, environment: &Environment, how: H
     let patient = client.with_deadline(deadline.max(environment.deadline()));
     let live = by_name(client.functions().list().await?);
     unknown_names::note_functions(&project, &live);
+    unknown_names::refuse_copied_triggers(&project, &live)?;
     unknown_names::warn_of_other_triggers(&project, &live);
     unknown_names::note_collections(&project, &client).await;
     let mut rollout = Rollout {

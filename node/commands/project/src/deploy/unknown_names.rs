@@ -1,13 +1,16 @@
 //! Reports settings that name a function or collection which neither the project nor the environment has, and the triggers of
 //! functions that only the environment has.
 //!
-//! These are notes and not errors, because a name may be created later, or belong to another project.
+//! These are notes and not errors, because a name may be created later, or belong to another project. The exception is a
+//! trigger that would run twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use yunbase_base::call::is_system;
 use yunbase_base::policy::INVOKE_PREFIX;
 use yunbase_base::policy::callers::Callers;
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::CliError;
 use yunbase_cli::output::{print_note, print_warning};
 use yunbase_cli::say;
 use yunbase_client::Client;
@@ -44,6 +47,36 @@ pub(super) fn note_functions(project: &Project, live: &BTreeMap<String, Function
             )));
         }
     }
+}
+
+/// Refuses a new function that has a trigger of a function which the project no longer has. That is the result of renaming
+/// a folder, and both functions would then handle every change and every due time.
+pub(super) fn refuse_copied_triggers(project: &Project, live: &BTreeMap<String, FunctionInfo>) -> Result<(), CliError> {
+    let absent = live.iter().filter(|(name, _)| project.is_whole && !project.has(name));
+    for (old, function) in absent {
+        let Some(config) = function.version.as_ref().and_then(|version| version.config.as_ref()) else {
+            continue;
+        };
+        for new in project.functions.iter().filter(|one| !live.contains_key(&one.name)) {
+            let own = &new.settings.config;
+            let timers = config
+                .timers
+                .iter()
+                .filter(|timer| own.timers.iter().any(|one| one.name == timer.name && one.cron == timer.cron));
+            let changes = config.changes.iter().filter(|trigger| {
+                own.changes.iter().any(|one| one.name == trigger.name && one.collection == trigger.collection)
+            });
+            if let Some(trigger) = timers.map(|one| &one.name).chain(changes.map(|one| &one.name)).next() {
+                let new = &new.name;
+                let message = say!(
+                    "nothing was deployed, because the new function `{new}` has the trigger `{trigger}` of `{old}`, which is still deployed, so its work would be done twice; if `{new}` replaces it, run `yunbase fn delete {old}` first, and if both should run, rename the trigger",
+                    "未部署任何内容：新云函数 `{new}` 带有 `{old}` 的触发器 `{trigger}`，而后者仍处于部署状态，同一项工作会执行两次；如果 `{new}` 用于取代它，请先运行 `yunbase fn delete {old}`；如果两者都应运行，请给触发器改名"
+                );
+                return Err(CliError::new(Exit::Unsafe, message));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Warns of functions that run by themselves although the project does not have them, as after a folder was renamed.
