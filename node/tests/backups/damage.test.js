@@ -68,7 +68,8 @@ test('a damaged block or page costs only what it holds, and the failed restore c
 test('a missing head is reported, and stops every prune', async () => {
   const aside = (one) => path.join(scratch, one.id);
   fs.renameSync(fileOf(backups[2], 'head'), aside(backups[2]));
-  await site.refuses(backup('restore', '--as', 'copy', '--yes'), 0, /warning: .*head` is missing, so the restore may be older/);
+  await site.refuses(backup('restore', '--as', 'copy', '--yes'), 6, /nothing was restored: .*head` is missing.*--skip-damaged .* --at/);
+  await site.cli(...backup('restore', '--as', 'copy', '--at', backups[1].from, '--yes'));
   assert.deepEqual(await site.ids('orders', 'copy'), ['a', 'b']);
   await site.cli(...backup('restore', '--as', 'copy', '--skip-damaged', '--yes'));
   assert.deepEqual(await site.ids('orders', 'copy'), ['a', 'b', 'c']);

@@ -129,12 +129,8 @@ async fn renew(restore: &Restore) -> Result<()> {
 
 async fn run(restore: &Restore, result: &mut DrillResult) -> Result<()> {
     result.at_ms = restore.plan().at_ms;
-    // Ids begin with the time. Falling back to an older backup is not a pass.
-    for note in &restore.notes {
-        if note.kind == "damaged_backup" && note.subjects.iter().any(|id| *id >= restore.chain.id) {
-            result.problems.push(note.text.clone());
-        }
-    }
+    // Falling back to an older backup is not a pass.
+    result.problems.extend(restore.newer_damage().map(|note| note.text.clone()));
     let mut written = Written::since(restore).await?;
     let staged = written.during(Box::pin(restore.stage(&|_, _| ()))).await;
     let outcome = match staged {

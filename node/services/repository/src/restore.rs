@@ -120,6 +120,7 @@ impl Restore {
     ) -> BoxFuture<'a, Result<Self>> {
         Box::pin(async move {
             let (mut restore, users) = Self::read(repository, Retrying(cluster), request).await?;
+            restore.refuse_fallback(request)?;
             Box::pin(restore.revoke_in_settings()).await?;
             // A drill never finishes its restore.
             if restore.chain.env != CLUSTER && !crate::drill::is_scratch(&restore.plan.target) {

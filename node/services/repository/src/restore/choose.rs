@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 use yunbase_docdb_core::Position;
 use yunbase_server_proto::{RestoreNote, RunRestoreRequest};
 
+use super::Restore;
 use super::moment::{self, Moment};
 use super::notes::note;
 use crate::archive::IDLE_HEAD_MS_MAX;
@@ -17,6 +18,9 @@ use crate::inventory::Inventory;
 use crate::order;
 use crate::repository::Repository;
 use crate::timeline::{self, Relation};
+
+/// The kind of the notes that name a damaged backup.
+const DAMAGED_NOTE: &str = "damaged_backup";
 
 pub(super) struct Choice {
     pub(super) chain: Chain,
@@ -90,6 +94,29 @@ pub(super) async fn choose(
             Err(error) => damaged.push((chain.id.clone(), error.into_damage()?)),
         }
         candidates.chains.retain(|other| other.id != chain.id);
+    }
+}
+
+impl Restore {
+    /// The notes about damaged backups that are at least as new as the chosen one. Ids begin with the time.
+    pub(crate) fn newer_damage(&self) -> impl Iterator<Item = &RestoreNote> {
+        let is_newer = |note: &RestoreNote| note.subjects.iter().any(|id| *id >= self.chain.id);
+        self.notes.iter().filter(move |note| note.kind == DAMAGED_NOTE && is_newer(note))
+    }
+
+    /// Refuses to take an older backup for the last moment, because the caller expects the writes of the damaged one.
+    /// A drill goes on, and reports the damage.
+    pub(super) fn refuse_fallback(&self, request: &RunRestoreRequest) -> Result<()> {
+        let has_moment = request.restore.as_ref().is_some_and(|restore| restore.at_ms != 0);
+        let may_fall_back = has_moment || request.skips_damaged || crate::drill::is_scratch(&self.plan.target);
+        match self.newer_damage().next().filter(|_| !may_fall_back) {
+            Some(note) => Err(Error::Unsafe(format!(
+                "nothing was restored: {}; add --skip-damaged to restore what is intact, or --at {} for the last moment of the previous backup",
+                note.text,
+                shown(self.chain.head.until_ms)
+            ))),
+            None => Ok(()),
+        }
     }
 }
 
@@ -192,7 +219,7 @@ impl Candidates<'_> {
                 true => format!("{problem}, so the restore may be older than the damaged backup"),
                 false => format!("{problem}, which affects only an older backup"),
             };
-            notes.extend(note("damaged_backup", &text, vec![id]));
+            notes.extend(note(DAMAGED_NOTE, &text, vec![id]));
         }
         if matches!(self.relation(chosen), Relation::Diverged | Relation::Foreign) {
             let text = "check the keys, operators and sessions that were revoked, because this cluster does not continue the timeline of the backup";
