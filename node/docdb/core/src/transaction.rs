@@ -81,7 +81,8 @@ pub struct Transaction {
 impl Transaction {
     /// Refuses what is too large, whatever the database holds.
     pub(crate) fn check(&self) -> Result<()> {
-        let documents = self.reads.len() + self.writes.len();
+        // Most documents that it writes it has also read. The transaction's node has counted the distinct ones.
+        let documents = self.reads.len().max(self.writes.len());
         let bytes: usize = self
             .writes
             .iter()

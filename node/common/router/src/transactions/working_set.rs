@@ -82,6 +82,8 @@ pub struct WorkingSet {
     pub(crate) snapshot: Snapshot,
     reads: BTreeMap<Named, (RawDocumentBuf, Option<Fingerprint>)>,
     writes: BTreeMap<Named, WrittenDocument>,
+    /// How many different documents `reads` and `writes` name.
+    documents: usize,
     queries: Vec<ReadQuery>,
     query_bytes: usize,
     /// How often it has looked at the database: what one look sees is of one moment.
@@ -232,7 +234,9 @@ impl WorkingSet {
             Some((_, before)) if *before != found => return Err(conflict()),
             Some(_) => {}
             None => {
-                self.check_room(1, 0)?;
+                let more = usize::from(!self.writes.contains_key(&named));
+                self.check_room(more, 0)?;
+                self.documents += more;
                 self.reads.insert(named, (id, found));
             }
         }
@@ -305,13 +309,14 @@ impl WorkingSet {
         for (name, write) in &named {
             match self.writes.get(name) {
                 Some(before) => bytes -= size(&before.document),
-                None => more += 1,
+                None => more += usize::from(!self.reads.contains_key(name)),
             }
             bytes += size(&write.document);
         }
         self.check_room(more, bytes)?;
         self.memory.set(bytes)?;
         self.bytes = bytes;
+        self.documents += more;
         for (name, write) in named {
             let written = WrittenDocument {
                 collection: collection.to_owned(),
@@ -325,8 +330,7 @@ impl WorkingSet {
     }
 
     fn check_room(&self, more: usize, bytes: usize) -> Result<(), Failure> {
-        let documents = self.reads.len() + self.writes.len() + more;
-        if documents > TRANSACTION_DOCUMENTS_MAX || bytes > TRANSACTION_BYTES_MAX {
+        if self.documents + more > TRANSACTION_DOCUMENTS_MAX || bytes > TRANSACTION_BYTES_MAX {
             return Err(too_large());
         }
         Ok(())
@@ -434,6 +438,18 @@ mod tests {
             set.note_query(query()).unwrap();
         }
         assert!(set.note_query(query()).is_err());
+    }
+
+    #[test]
+    fn a_document_that_is_read_and_written_counts_once() {
+        let mut set = WorkingSet::default();
+        let documents = || (0..TRANSACTION_DOCUMENTS_MAX as i32).map(|id| rawdoc! { "_id": id });
+        set.overlay("c", documents().collect(), &rawdoc! {}, 0).unwrap();
+        set.write("c", documents().map(|document| Write::of(document, false).unwrap()).collect()).unwrap();
+        let over = set.write("c", vec![Write::of(rawdoc! { "_id": -1 }, false).unwrap()]).unwrap_err();
+        assert_eq!(over.code, "EXCEED_REQUEST_SIZE_LIMIT");
+        let commit = yunbase_docdb_core::op::Op::CommitChecked(Box::new(set.into_transaction(Vec::new()).unwrap()));
+        assert_eq!(yunbase_docdb_core::WritePlan::new("e", commit, None).err(), None);
     }
 
     #[test]
