@@ -41,9 +41,9 @@ test('TX01 TX02 TX04 TX05: js-sdk 3 runs transactions on what is the signed-in u
   await auth.signOut();
 });
 
-/** The error code of a commit that js-sdk 3 on Node.js has thrown. */
-async function codeOfFailed(committing) {
-  const error = await committing.then(() => assert.fail('the commit appeared to succeed'), (thrown) => thrown);
+/** The error code of a request that js-sdk 3 on Node.js has thrown. */
+async function codeOfFailed(request) {
+  const error = await request.then(() => assert.fail('the request appeared to succeed'), (thrown) => thrown);
   assert.equal(error.message, 'fetch failed');
   return /^http:\/\/\[(\w+)\] \S/.exec(error.cause.input)[1];
 }
@@ -72,24 +72,21 @@ test('TX02: js-sdk 3 on Node.js throws when a commit fails', async () => {
   await auth.signOut().catch(() => {});
 });
 
-test('js-sdk 3 on Node.js prints a refused write, and throws it only in a transaction', async (t) => {
+test('js-sdk 3 on Node.js throws a refused write', async () => {
   const [name, closed, ann] = [await newCollection(), await newCollection('adminonly'), await newUser()];
   app.registerHost(nextHost(), 'http');
   assert.equal((await auth.signInWithPassword({ username: ann.username, password: PASSWORD })).error, null);
-  const { mock } = t.mock.method(console, 'warn', () => {});
   const [own, other, denied] = [db().collection(name), db().collection(closed), 'DATABASE_PERMISSION_DENIED'];
   assert.equal((await own.add({ _id: 'a' })).id, 'a');
-  for (const [call, code, expected = {}] of [
+  for (const [call, code] of [
     [() => own.add({ _id: 'a' }), 'DATABASE_DUPLICATE_WRITE'],
-    [() => own.add([{ _id: 'a' }]), 'DATABASE_DUPLICATE_WRITE', { ids: [] }],
+    [() => own.add([{ _id: 'a' }]), 'DATABASE_DUPLICATE_WRITE'],
     [() => other.doc('a').set({ n: 1 }), denied],
     [() => other.where({ n: 1 }).update({ n: 2 }), denied],
     [() => other.doc('a').remove(), denied],
     [() => other.count(), denied],
   ]) {
-    const { requestId, ...result } = JSON.parse(JSON.stringify(await call()));
-    assert.deepEqual(result, expected);
-    assert.match(mock.calls.at(-1).arguments[1].text, new RegExp(`^${code}: .*${requestId}`));
+    assert.equal(await codeOfFailed(call()), code);
   }
   assert.equal((await other.get()).code, denied);
   const transaction = await db().startTransaction();
