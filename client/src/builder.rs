@@ -10,6 +10,30 @@ use crate::endpoint::{Endpoint, Endpoints};
 use crate::error::{Error, Result};
 use crate::limits::{ENDPOINTS_MAX, Options};
 
+/// Whether change triggers see the writes of a client.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Triggers {
+    /// They run, as for any write of an app.
+    #[default]
+    Run,
+    /// They do not see them, as a migration of data may need.
+    Skip,
+    /// They run, but an `update_many` that would run one fails with `TRIGGERS_UNDECIDED`.
+    Ask,
+}
+
+impl Triggers {
+    /// The value of the header `yunbase-triggers`, where one is needed.
+    pub(crate) fn header(self) -> Option<&'static str> {
+        match self {
+            Self::Run => None,
+            Self::Skip => Some("skip"),
+            Self::Ask => Some("ask"),
+        }
+    }
+}
+
 /// Client settings; finish with [`connect`](Self::connect).
 #[derive(Debug, Clone, Default)]
 pub struct ClientBuilder {
@@ -20,6 +44,7 @@ pub struct ClientBuilder {
     first_endpoint: Option<usize>,
     options: Options,
     retry_if: Option<fn(&Error, Duration) -> bool>,
+    triggers: Triggers,
 }
 
 impl ClientBuilder {
@@ -73,6 +98,12 @@ impl ClientBuilder {
         self
     }
 
+    /// Chooses whether change triggers see this client's writes. By default they do.
+    pub fn triggers(mut self, triggers: Triggers) -> Self {
+        self.triggers = triggers;
+        self
+    }
+
     /// Trusts this authority for `https` endpoints, instead of the authorities of the system.
     pub fn ca_certificate_pem(mut self, pem: impl Into<String>) -> Self {
         self.ca_certificate_pem = Some(pem.into());
@@ -110,8 +141,11 @@ impl ClientBuilder {
             return Err(Error::invalid("no environment is set; call env()"));
         }
         let ca_certificate_pem = self.ca_certificate_pem.as_deref();
-        let endpoints: Result<Vec<Endpoint>> =
-            self.endpoints.iter().map(|uri| Endpoint::new(uri, ca_certificate_pem, &self.options)).collect();
+        let endpoints: Result<Vec<Endpoint>> = self
+            .endpoints
+            .iter()
+            .map(|uri| Ok(Endpoint::new(uri, ca_certificate_pem, &self.options)?.with_triggers(self.triggers)))
+            .collect();
         let first = self.first_endpoint.unwrap_or_else(|| usize::from(rand::random::<u16>()));
         let retry_if = self.retry_if.unwrap_or(|_, _| true);
         let core = Core::new(Endpoints::new(endpoints?, first), self.credentials, retry_if);

@@ -20,7 +20,7 @@ use crate::functions::Functions;
 use crate::leader::Leader;
 use crate::limits::{DEADLINE_MARGIN_MAX, FILE_IN_FLIGHT_MAX, IN_FLIGHT_MAX, IN_FLIGHT_UNIT_BYTES};
 use crate::proto::request::Op;
-use crate::proto::{OpenSession, ReadLevel, Request, response};
+use crate::proto::{OpenSession, ReadLevel, Remove, Request, Update, response};
 use crate::retry::{self, Attempt, Class, Next};
 use crate::session::{Session, SessionSlot, Ticket};
 use crate::storage::{Parameters, Storage};
@@ -185,7 +185,8 @@ impl Core {
                         self.endpoints.leave(endpoint);
                     }
                     progress.ambiguous |= ambiguous;
-                    if !(self.retry_if)(&because, began.elapsed()) {
+                    // Without a sequence number, a write would be applied again.
+                    if (ambiguous && request.session == 0) || !(self.retry_if)(&because, began.elapsed()) {
                         return Err(RequestError::Failed(because.with_unknown(progress.ambiguous)));
                     }
                     progress.last = Some(because);
@@ -351,7 +352,9 @@ impl Client {
 
     /// Retries `request` until it completes or times out.
     async fn run(&self, request: &Request, deadline: Instant) -> Result<response::Result, RequestError> {
-        let class = if request.session == 0 { Class::Repeatable } else { Class::Sequenced };
+        let is_merge = request.op.as_ref().is_some_and(is_merge);
+        let is_bulk = is_merge || request.op.as_ref().is_some_and(is_multi);
+        let class = if request.session == 0 && !is_merge { Class::Repeatable } else { Class::Sequenced };
         let mut progress = Progress::default();
         let settling = self.core.settle(request, class, &self.scope.leader, deadline, &mut progress);
         let settled = tokio::time::timeout_at(deadline, settling).await.unwrap_or_else(|_| {
@@ -359,7 +362,9 @@ impl Client {
             Err(RequestError::Failed(self.deadline_error(&progress).with_unknown(unknown)))
         });
         settled.map_err(|ending| match ending {
-            RequestError::Failed(error) => RequestError::Failed(error.with_request_id(&request.request_id)),
+            RequestError::Failed(error) => {
+                RequestError::Failed(error.with_request_id(&request.request_id).with_bulk(is_bulk))
+            }
             gone => gone,
         })
     }
@@ -410,6 +415,17 @@ impl std::fmt::Debug for Client {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Client").field("env", &self.scope.env).finish_non_exhaustive()
     }
+}
+
+fn is_multi(op: &Op) -> bool {
+    matches!(op, Op::Update(Update { multi: true, .. }) | Op::Remove(Remove { multi: true, .. }))
+}
+
+/// Whether it is an aggregation that writes to a collection document by document.
+fn is_merge(op: &Op) -> bool {
+    let Op::Aggregate(aggregate) = op else { return false };
+    let last = aggregate.pipeline.last().and_then(|stage| bson::RawDocument::from_bytes(stage).ok());
+    last.is_some_and(|stage| matches!(stage.get("$merge"), Ok(Some(_))))
 }
 
 fn is_read(op: &Op) -> bool {

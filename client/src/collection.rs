@@ -78,7 +78,7 @@ impl<T> Collection<T> {
         self.update(self.request(&filter.into(), &update.into())?).await
     }
 
-    /// Changes all matches.
+    /// Changes all matches. They are checked first, but the write is not atomic; see [`Error::is_partial`].
     pub async fn update_many(&self, filter: impl Into<Filter>, update: impl Into<Update>) -> Result<Updated> {
         self.update(proto::Update { multi: true, ..self.request(&filter.into(), &update.into())? }).await
     }

@@ -14,6 +14,7 @@ use tonic::transport::{Channel, Endpoint as TonicEndpoint};
 use tonic::{Code, Status};
 
 use crate::auth::Credentials;
+use crate::builder::Triggers;
 use crate::error::{Error, Result};
 use crate::limits::{
     FILE_CONNECTION_WINDOW_BYTES, FILE_KEEP_ALIVE_INTERVAL, FILE_KEEP_ALIVE_TIMEOUT, FILE_STREAM_WINDOW_BYTES,
@@ -33,6 +34,7 @@ pub(crate) struct Endpoint {
     transport: TonicEndpoint,
     ca_certificate_pem: Option<String>,
     connect_timeout: Duration,
+    triggers: Triggers,
     state: Mutex<State>,
     /// Held by the one caller that connects.
     connecting: tokio::sync::Mutex<()>,
@@ -79,11 +81,16 @@ impl Endpoint {
             transport,
             ca_certificate_pem: ca_certificate_pem.map(str::to_owned),
             connect_timeout: options.connect_timeout,
+            triggers: Triggers::default(),
             state: Mutex::new(State::default()),
             connecting: tokio::sync::Mutex::new(()),
             files: OnceCell::new(),
             has_responded: AtomicBool::new(false),
         })
+    }
+
+    pub(crate) fn with_triggers(self, triggers: Triggers) -> Self {
+        Self { triggers, ..self }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -134,7 +141,7 @@ impl Endpoint {
             true => self.connect_timeout.saturating_mul(TUNNEL_TIMEOUT_FACTOR),
             false => self.connect_timeout,
         };
-        let opened = tokio::time::timeout(timeout, Link::open(connected.channel, credentials)).await;
+        let opened = tokio::time::timeout(timeout, Link::open(connected.channel, credentials, self.triggers)).await;
         opened.unwrap_or_else(|_| Err(LinkError::Broken("connection timed out".to_owned())))
     }
 

@@ -58,6 +58,8 @@ pub struct Error {
     message: String,
     request_id: String,
     unknown: bool,
+    /// The request writes many documents, and is not atomic.
+    is_bulk: bool,
     detail: Detail,
 }
 
@@ -82,6 +84,7 @@ impl Error {
             message: message.into(),
             request_id: String::new(),
             unknown: false,
+            is_bulk: false,
             detail: Detail::default(),
         }
     }
@@ -115,6 +118,11 @@ impl Error {
 
     pub(crate) fn with_unknown(mut self, unknown: bool) -> Self {
         self.unknown = unknown;
+        self
+    }
+
+    pub(crate) fn with_bulk(mut self, is_bulk: bool) -> Self {
+        self.is_bulk = is_bulk;
         self
     }
 
@@ -155,17 +163,26 @@ impl Error {
         &self.request_id
     }
 
-    /// Whether the request may have taken effect although it failed. `false` means that it certainly did not.
+    /// Whether the request may have taken effect although it failed, wholly or in part. `false` means that it certainly did not.
     pub fn is_unknown(&self) -> bool {
-        self.unknown
+        self.unknown || self.is_partial()
+    }
+
+    /// Whether a write to many documents has stopped after changing some of them. The message says how many, and names the operation
+    /// that undoes them.
+    pub fn is_partial(&self) -> bool {
+        self.code == "DATABASE_PARTIAL_WRITE"
     }
 }
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.code, self.message)?;
-        if self.unknown {
-            f.write_str(" (it may have taken effect)")?;
+        if self.unknown && !self.is_partial() {
+            f.write_str(match self.is_bulk {
+                true => " (the write may be partial: it may have changed all, some or none of the matching documents)",
+                false => " (it may have taken effect)",
+            })?;
         }
         if !self.request_id.is_empty() {
             write!(f, " [request {}]", self.request_id)?;

@@ -93,7 +93,7 @@ pub mod update;
 mod wire;
 
 pub use crate::aggregate::Aggregate;
-pub use crate::builder::ClientBuilder;
+pub use crate::builder::{ClientBuilder, Triggers};
 pub use crate::catalog::Index;
 pub use crate::client::Client;
 pub use crate::collection::{Collection, Updated};

@@ -9,10 +9,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use tokio::sync::{mpsc, oneshot};
+use tonic::metadata::MetadataValue;
 use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
 
 use crate::auth::{self, Credentials};
+use crate::builder::Triggers;
 use crate::error::Detail;
 use crate::frames::Frames;
 use crate::limits::{MESSAGE_BYTES_MAX, QUEUE_REQUESTS_MAX};
@@ -102,9 +104,16 @@ impl Drop for Waiting<'_> {
 
 impl Link {
     /// Opens the stream over `channel`.
-    pub(crate) async fn open(channel: Channel, credentials: Option<&Credentials>) -> Result<Self, LinkError> {
+    pub(crate) async fn open(
+        channel: Channel,
+        credentials: Option<&Credentials>,
+        triggers: Triggers,
+    ) -> Result<Self, LinkError> {
         let (queue, receiver) = mpsc::channel(QUEUE_REQUESTS_MAX);
         let mut request = tonic::Request::new(Frames::new(receiver));
+        if let Some(choice) = triggers.header() {
+            request.metadata_mut().insert("yunbase-triggers", MetadataValue::from_static(choice));
+        }
         if let Some(credentials) = credentials {
             let now_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
             let value = credentials.authorization(auth::CALL_METHOD, now_s, &auth::nonce());

@@ -104,6 +104,28 @@ async fn ambiguity_is_remembered_across_later_attempts() {
 }
 
 #[tokio::test]
+async fn a_partial_write_does_not_pass_for_one_without_effect() {
+    let fake = Fake::start(1).await;
+    let client = client(&fake).await;
+    fake.fault_next(0, [Fault::Refuse { code: "DATABASE_PARTIAL_WRITE", retry: Retry::Never }]);
+    let documents = client.collection::<bson::Document>("c");
+    let error = documents.update_many(doc! {}, doc! {"$inc": {"n": 1}}).await.unwrap_err();
+    assert!(error.is_partial() && error.is_unknown(), "{error}");
+}
+
+#[tokio::test]
+async fn a_merge_that_is_cut_off_is_not_sent_again() {
+    let fake = Fake::start(1).await;
+    let client = client(&fake).await;
+    let before = fake.seen().len();
+    fake.fault_next(0, [Fault::CutAfter]);
+    let merge = client.collection::<bson::Document>("c").aggregate([doc! {"$merge": "d"}]);
+    let error = merge.all().await.unwrap_err();
+    assert!(error.is_unknown() && error.to_string().contains("may be partial"), "{error}");
+    assert_eq!(fake.seen().len(), before + 1);
+}
+
+#[tokio::test]
 async fn an_expired_session_is_unknown_once_and_then_replaced() {
     let fake = Fake::start(1).await;
     let client = client(&fake).await;

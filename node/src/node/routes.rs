@@ -11,7 +11,7 @@ use tokio::task::JoinHandle;
 use tonic::service::Routes;
 use yunbase_api::aliases::AliasesService;
 use yunbase_api::certificates::CertificateService;
-use yunbase_api::data_service::DataService;
+use yunbase_api::data_service::{DataService, Dependents};
 use yunbase_api::doctor::{DoctorService, echo};
 use yunbase_api::file_links::FileLinkService;
 use yunbase_api::forms::FormService;
@@ -355,6 +355,7 @@ fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService
             router.clone(),
             router,
             enforced,
+            Dependents { documents: services.documents.clone(), store: store.clone(), map: map.clone() },
             services.realtime.clone(),
             recorder.clone(),
             authenticator(),

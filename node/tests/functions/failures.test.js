@@ -71,9 +71,8 @@ test('dead letters are reported, listed, retried in order and discarded', async 
 
 test('a trigger that loses its collection is named', async () => {
   assert.doesNotMatch(await doctor(), /trigger `ordered`/);
-  assert.match((await attempt('db', 'collection', 'rename', 'orders', 'sales')).stderr, /trigger `ordered` of function `ship` follows the name orders/);
+  assert.match((await attempt('db', 'collection', 'drop', 'orders', '--yes')).stderr, /trigger `ordered` of function `ship` follows the name orders/);
   assert.match(await doctor(), /trigger `ordered` of function `ship` follows the collection `orders`, which does not exist/);
-  assert.equal((await attempt('db', 'collection', 'drop', 'sales', '--yes')).stderr, '');
   await cluster.cli('fn', 'delete', 'ship', '--yes');
 });
 

@@ -324,8 +324,8 @@ test("a form follows its collection's name, but not its environment's", async ()
   await createEnv(inEnv);
   const { collection, ids } = await createForm([], { inEnv });
   const create = () => cli('db', 'collection', 'create', collection, '--env', inEnv);
-  await cli('db', 'collection', 'rename', collection, 'renamed', '--env', inEnv);
-  await assert.rejects(ids({ collection: 'renamed' }), DENIED);
+  await assert.rejects(async () => cli('db', 'collection', 'rename', collection, 'renamed', '--env', inEnv), /because it has a form/);
+  await cli('db', 'collection', 'drop', collection, '--yes', '--env', inEnv);
   await create();
   assert.deepEqual(await ids(), []);
 

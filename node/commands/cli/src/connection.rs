@@ -11,6 +11,7 @@ use yunbase_client::proto::auth_client::AuthClient;
 use yunbase_client::proto::cluster_client::ClusterClient;
 use yunbase_client::proto::operators_client::OperatorsClient;
 use yunbase_client::proto::wechat_client::WechatClient;
+use yunbase_server_proto::bulk_client::BulkClient;
 use yunbase_server_proto::code_senders_client::CodeSendersClient;
 use yunbase_server_proto::forms_client::FormsClient;
 use yunbase_server_proto::history_client::HistoryClient;
@@ -228,6 +229,12 @@ calls! {
     list_operations("ListOperations"): ListOperationsRequest => ListOperationsResponse;
     list_document_changes("ListDocumentChanges"): ListDocumentChangesRequest => ListDocumentChangesResponse;
     undo("Undo"): UndoRequest => UndoResponse;
+}
+
+calls! {
+    Connection, pub(crate), Status, "Bulk", BulkClient, yunbase_server_proto;
+    check_write("CheckWrite"): CheckWriteRequest => CheckWriteResponse;
+    check_triggers("CheckTriggers"): CheckTriggersRequest => CheckTriggersResponse;
 }
 
 calls! {

@@ -1,5 +1,6 @@
 //! `yunbase db`: documents and indexes from the shell.
 
+mod bulk;
 mod collections;
 mod dropped;
 mod history;
@@ -28,6 +29,7 @@ use crate::index_advice;
 use crate::operators::note;
 use crate::output::{Format, OutputArgs, would};
 use crate::trials::RunArgs;
+use crate::triggers::{self, Triggers};
 use collections::CollectionVerb;
 use history::HistoryArgs;
 use indexes::IndexVerb;
@@ -164,6 +166,9 @@ struct UpdateArgs {
     /// Replace the first matching document with a new one
     #[arg(long, conflicts_with = "many")]
     replace: bool,
+    /// Whether the collection's change triggers run; required with --many if one would
+    #[arg(long, value_enum)]
+    triggers: Option<Triggers>,
 }
 
 #[derive(Debug, Args)]
@@ -178,6 +183,9 @@ struct DeleteArgs {
     /// Confirm deleting every document when the filter is empty
     #[arg(long)]
     yes: bool,
+    /// Whether the collection's change triggers run [default: run]
+    #[arg(long, value_enum)]
+    triggers: Option<Triggers>,
 }
 
 impl DbCommand {
@@ -207,7 +215,18 @@ impl DbCommand {
             }
             return report.conclude();
         }
-        let session = Session { client: target.connect().await?, target, shared };
+        let choice = match &verb {
+            Verb::Update(UpdateArgs { collection, triggers, .. })
+            | Verb::Delete(DeleteArgs { collection, triggers, .. }) => {
+                if *triggers == Some(Triggers::Skip) {
+                    // It fails where the cluster cannot skip them.
+                    triggers::check(&target, (collection, true), *triggers).await?;
+                }
+                *triggers
+            }
+            _ => None,
+        };
+        let session = Session { client: triggers::connect(&target, choice).await?, target, shared };
         match verb {
             Verb::Find(args) => session.find(&args).await,
             Verb::Insert(args) => session.insert(&args).await,
@@ -342,15 +361,11 @@ impl Session {
         let filter = parse_document("FILTER", &args.filter)?;
         let update = args.document()?;
         let collection = self.collection(&args.collection);
-        if self.shared.dry_run {
-            let matches = collection.count(filter).await?;
-            let changed = if args.many { matches } else { matches.min(1) };
-            return self
-                .only_say(&format!("update {changed} of {matches} matching documents of {}", args.collection))
-                .map(drop);
-        }
         if args.upsert && args.many {
             return Err(CliError::usage("--upsert inserts a single document and cannot be used with --many"));
+        }
+        if self.shared.dry_run {
+            return self.preview_update(args, filter, &update).await;
         }
         let updated = match (args.replace, args.upsert, args.many) {
             (true, true, _) => {
@@ -361,7 +376,9 @@ impl Session {
             }
             (true, false, _) => collection.replace_one(filter, &update).await?,
             (false, true, _) => collection.upsert(filter, update).await?,
-            (false, false, true) => collection.update_many(filter, update).await?,
+            (false, false, true) => {
+                collection.update_many(filter, update).await.map_err(|error| bulk::failure(&args.collection, error))?
+            }
             (false, false, false) => collection.update_one(filter, update).await?,
         };
         let Updated { matched, modified, upserted_id } = updated;
@@ -376,11 +393,7 @@ impl Session {
         let filter = parse_document("FILTER", &args.filter)?;
         let collection = self.collection(&args.collection);
         if self.shared.dry_run {
-            let matches = collection.count(filter).await?;
-            let removed = if args.many { matches } else { matches.min(1) };
-            return self
-                .only_say(&format!("remove {removed} of {matches} matching documents of {}", args.collection))
-                .map(drop);
+            return self.preview_delete(args, filter).await;
         }
         if args.many && filter.is_empty() && !args.yes {
             let message = format!("this would remove every document of {}; add --yes to confirm", args.collection);
@@ -389,7 +402,8 @@ impl Session {
         let removed = if args.many {
             // An emptied collection the cluster notes by itself.
             let to_note = !filter.is_empty();
-            let removed = collection.delete_many(filter).await?;
+            let removed =
+                collection.delete_many(filter).await.map_err(|error| bulk::failure(&args.collection, error))?;
             if to_note {
                 let documents = Some(removed);
                 note(&self.target, Movement::Delete, &args.collection, documents).await;

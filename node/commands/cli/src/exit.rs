@@ -55,11 +55,13 @@ impl Exit {
             ) => Self::NotFound,
             Some(
                 ErrorCode::DatabaseCollectionAlreadyExist
+                | ErrorCode::DatabaseCollectionInUse
                 | ErrorCode::DatabaseDuplicateWrite
                 | ErrorCode::ObjectAlreadyExist
                 | ErrorCode::StorageConditionFailed
                 | ErrorCode::FunctionConflict,
             ) => Self::Conflict,
+            Some(ErrorCode::TriggersUndecided) => Self::Unsafe,
             Some(
                 ErrorCode::ResourceInsufficient
                 | ErrorCode::ExceedRequestLimit

@@ -62,7 +62,9 @@ impl From<tonic::Status> for CliError {
             return Self::new(Exit::Unavailable, message);
         }
         let is_unsafe = |value: &tonic::metadata::AsciiMetadataValue| value == REASON_UNSAFE;
+        let code = error_details(&status).and_then(|details| ErrorCode::parse(details.code));
         let exit = match status.code() {
+            _ if code == Some(ErrorCode::TriggersUndecided) => Exit::Unsafe,
             // What could lock everybody out is unsafe, rather than a conflict.
             _ if FailureKind::from_json(kind_json(&status)) == Some(FailureKind::LastOwner) => Exit::Unsafe,
             Code::FailedPrecondition if status.metadata().get(REASON).is_some_and(is_unsafe) => Exit::Unsafe,
@@ -80,7 +82,7 @@ impl From<tonic::Status> for CliError {
             Some(cause) if !status.message().contains(&cause) => format!("{}: {cause}", status.message()),
             _ => status.message().to_owned(),
         };
-        Self { exit, message, code: error_details(&status).and_then(|details| ErrorCode::parse(details.code)) }
+        Self { exit, message, code }
     }
 }
 
@@ -102,6 +104,9 @@ pub fn conclude(result: Result<(), CliError>) -> Exit {
             print_error(crate::permission::name_in(&error.message));
             if error.code == Some(ErrorCode::ResourceInsufficient) {
                 eprintln!("this is the disk of a node; `yunbase status` shows which node, and what uses the space");
+            }
+            if error.code == Some(ErrorCode::TriggersUndecided) {
+                eprintln!("nothing was changed; add --triggers run or --triggers skip");
             }
             if error.message.contains("UnknownIssuer") {
                 eprintln!("to trust the authority of this certificate, name it with --ca-file");

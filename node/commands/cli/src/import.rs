@@ -31,6 +31,7 @@ use crate::exit::Exit;
 use crate::failure::CliError;
 use crate::index_wait;
 use crate::progress::{Progress, Unit};
+use crate::triggers::{self, Triggers};
 
 pub use exported::read_documents;
 pub use format::Format;
@@ -114,6 +115,9 @@ pub struct ImportArgs {
     /// Start even if the nodes' disks seem to have no room for the file
     #[arg(long)]
     no_room_check: bool,
+    /// Whether the collection's change triggers run for the rows; required if one could
+    #[arg(long, value_enum)]
+    triggers: Option<Triggers>,
     #[command(flatten)]
     options: Options,
     /// Derive missing `_id`s from this text and the row number.
@@ -225,7 +229,8 @@ impl ImportArgs {
             room: None,
             is_in_doubt: false,
         };
-        let client = target.connect().await?.with_new_operation();
+        let choice = self.choice_of_triggers(target, &parts, dry_run).await?;
+        let client = triggers::connect(target, choice).await?.with_new_operation();
         if !dry_run {
             import.room = Box::pin(Room::for_import(target, expected_bytes)).await?;
         }
@@ -237,6 +242,25 @@ impl ImportArgs {
         import.flush_rejects()?;
         outcome?;
         Ok(import.report)
+    }
+
+    /// Has the cluster check, before the first write, that no trigger runs unasked. `None` if none can run.
+    async fn choice_of_triggers(
+        &self,
+        target: &Environment,
+        parts: &[Part],
+        dry_run: bool,
+    ) -> Result<Option<Triggers>, CliError> {
+        let updates = matches!(self.conflict, Conflict::Replace | Conflict::Merge);
+        let choice = if dry_run { Some(Triggers::Run) } else { self.triggers };
+        let mut found = Vec::new();
+        for collection in parts.iter().flat_map(|part| &part.targets) {
+            found.extend(triggers::check(target, (&collection.name, updates), choice).await?);
+        }
+        if dry_run {
+            triggers::explain(&found, self.triggers.is_none());
+        }
+        Ok(self.triggers.filter(|_| !found.is_empty()))
     }
 
     /// The files to read, and what of a dump is none.

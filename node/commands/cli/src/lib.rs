@@ -4,6 +4,10 @@
 //! This crate reaches a cluster only through `yunbase-client`. It must never link the server or RocksDB, and never
 //! prompts when standard input is not a terminal.
 
+// First, so that its `eprintln!` replaces the standard one in all other modules.
+#[macro_use]
+pub mod output;
+
 pub mod alert;
 pub mod backup;
 pub mod cert;
@@ -40,7 +44,6 @@ pub mod management;
 mod management_fake;
 pub mod moment;
 pub mod operators;
-pub mod output;
 pub mod permission;
 pub mod policy;
 mod progress;
@@ -58,6 +61,7 @@ pub mod target;
 mod terminal;
 pub mod trace;
 pub mod trials;
+mod triggers;
 pub mod upstreams;
 pub mod users;
 mod workbook_key;

@@ -14,6 +14,7 @@ pub fn status_of(failure: Failure, request_id: &str) -> Status {
         Some(ErrorCode::InvalidParam | ErrorCode::DatabaseInvalidOperrator) => Code::InvalidArgument,
         Some(ErrorCode::InvalidEnv | ErrorCode::DatabaseCollectionNotExist | ErrorCode::PathNotFound) => Code::NotFound,
         Some(ErrorCode::ObjectAlreadyExist | ErrorCode::DatabaseCollectionAlreadyExist) => Code::AlreadyExists,
+        Some(ErrorCode::TriggersUndecided | ErrorCode::DatabaseCollectionInUse) => Code::FailedPrecondition,
         Some(ErrorCode::InvalidAccessToken | ErrorCode::AccessTokenExpired) => Code::Unauthenticated,
         Some(
             ErrorCode::PermissionDenied | ErrorCode::DatabasePermissionDenied | ErrorCode::CollectionPermissionDenied,

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, Retry};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::{Policy, names};
 use yunbase_base::transact::{Step, Transact, TransactionCall};
 use yunbase_docdb_core::op::{Op, OpReply};
@@ -130,7 +131,9 @@ impl Charge {
                 let bytes = taken.bytes.saturating_mul(modified + documents);
                 Growth { documents, bytes }
             }
-            Err(failure) if failure.retry != Retry::SameSequence => Growth::default(),
+            Err(failure) if failure.retry != Retry::SameSequence && failure.code != ErrorCode::DatabasePartialWrite => {
+                Growth::default()
+            }
             _ => taken,
         };
         correct_all(&self.documents, taken.documents, used.documents);

@@ -36,6 +36,7 @@ mod slow_requests;
 pub mod state_bridge;
 mod transaction;
 pub mod transactions;
+mod untriggered;
 mod user;
 mod watch_source;
 
@@ -51,6 +52,7 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_consensus::{DiskRoom, GroupId, NodeId};
+use yunbase_docdb_core::bulk;
 use yunbase_docdb_core::manage::{self, Management};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_insight::Recorder;
@@ -67,6 +69,7 @@ pub use contact::Contact;
 pub use cursors::SortedPage;
 pub use fail_fast::FailFast;
 pub use handle::{Leaders, OpenSessions, RouterHandle, SessionFuture};
+pub use untriggered::WithoutTriggers;
 pub use user::decide_watch;
 
 /// Routes calls.
@@ -176,7 +179,9 @@ impl Router {
     /// Carries out a call, wherever in the cluster that happens.
     pub(crate) async fn run(&self, call: Call) -> Result<OpReply, Failure> {
         let followed = self.followed(&call.caller, &call.env, &call.request_id, &call.op);
-        self.follow(followed, std::pin::pin!(self.route(call))).await
+        let is_bulk = call.op.is_bulk();
+        let outcome = self.follow(followed, std::pin::pin!(self.route(call))).await;
+        outcome.map_err(|failure| if is_bulk { outcome::of_bulk_write(failure) } else { failure })
     }
 
     async fn route(&self, call: Call) -> Result<OpReply, Failure> {
@@ -207,13 +212,32 @@ impl Router {
             Rules::parse(access)
                 .map_err(|error| Failure::new(ErrorCode::InvalidParam, error.to_string(), Retry::Never))?;
         }
+        if matches!(call.op, Op::Rehearse(_))
+            && self.map.lifecycle().level() < bulk::LEVEL
+            && !self.has_replica_of(&call.env)
+        {
+            let message = "until the upgrade is finalized, only a node with a replica of the environment can check a write; use another node";
+            return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
+        }
         if call.op.is_read() {
             return self.read(group, call).await;
         }
         if matches!(&call.op, Op::SetAccess { collection, .. } if collection == FILES) {
             Box::pin(self.make_files(group, &call)).await?;
         }
+        let call = self.with_choice_of_triggers(call)?;
         Box::pin(self.run_write(group, &call)).await
+    }
+
+    /// The call, hidden from change triggers if its task asks for that.
+    fn with_choice_of_triggers(&self, call: Call) -> Result<Call, Failure> {
+        if !untriggered::applies_to(&call.op) {
+            return Ok(call);
+        }
+        if self.map.lifecycle().level() < bulk::LEVEL {
+            return Err(bulk::cannot_skip_triggers().into());
+        }
+        Ok(Call { op: Op::WithoutTriggers(Box::new(call.op)), ..call })
     }
 
     /// Makes the collection of files, which else comes to be with the first file: rules may be set before. Its indexes come with

@@ -2,7 +2,9 @@
 
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_docdb_core::bulk::partial_message;
 
+use crate::author;
 use crate::group_runtime::Attempt;
 
 /// Something may have happened, and nobody knows.
@@ -32,6 +34,26 @@ pub(super) fn doubt(failure: Failure, doubtful: bool) -> Failure {
     unknown(format!(
         "this write may or may not have been applied, so check before retrying; the last attempt failed with {failure}"
     ))
+}
+
+/// The final failure of a write that has changed `count` documents.
+pub(super) fn partial(failure: Failure, count: u64) -> Failure {
+    if failure.code == ErrorCode::DatabasePartialWrite {
+        return failure;
+    }
+    let message = partial_message(&failure.message, count, author::current().as_deref());
+    Failure::new(ErrorCode::DatabasePartialWrite, message, Retry::Never)
+}
+
+/// Adds to an unknown outcome that a write to many documents may have been applied in part.
+pub(super) fn of_bulk_write(mut failure: Failure) -> Failure {
+    if failure.retry == Retry::SameSequence {
+        failure.message.push_str("; it may have changed only some of the matching documents");
+        if let Some(author) = author::current() {
+            failure.message = format!("{}, as operation {:016x}", failure.message, author.operation);
+        }
+    }
+    failure
 }
 
 #[cfg(test)]

@@ -1,14 +1,15 @@
 //! `$out` and `$merge`: the pipeline is read through a cursor, and its pages are written with ordinary operations.
 //!
 //! `$out` fills a temporary collection, which then replaces the target in one command. `$merge` writes to the target
-//! directly, so a failure leaves the documents written so far.
+//! directly, so a failure is reported as a partial write once it has written a document.
 
 use std::collections::HashSet;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::Instant;
 
 use bson::oid::ObjectId;
 use bson::{RawDocumentBuf, rawdoc};
-use futures::{StreamExt as _, TryStreamExt as _};
+use futures::StreamExt as _;
 use yunbase_base::call::{Call, Caller, Failure, Retry, check_collection};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::random_id;
@@ -19,7 +20,7 @@ use yunbase_docdb_core::output::{Merge, Output, Unmatched};
 use yunbase_docdb_core::{Error, definition};
 use yunbase_rules::refusal::never_allowed;
 
-use crate::{Router, cursors};
+use crate::{Router, cursors, outcome};
 
 /// Documents of a `$merge` that are written at the same time.
 const MERGE_CONCURRENCY: usize = 32;
@@ -31,6 +32,8 @@ struct Writing<'a> {
     router: &'a Router,
     group: GroupId,
     call: &'a Call,
+    /// Documents that it has inserted or changed.
+    written: AtomicU64,
 }
 
 impl Router {
@@ -49,16 +52,16 @@ impl Router {
         let collection = output.collection.clone();
         check_collection(&call.caller, &Op::CreateCollection { collection })?;
         let (router, target) = (self, output.collection.as_str());
-        let writing = Writing { router, group, call };
+        let writing = Writing { router, group, call, written: AtomicU64::new(0) };
         match &output.merge {
             None => writing.out(source, target).await?,
-            // Some documents may have been written, so no client may repeat the request by itself.
-            Some(merge) => {
-                writing
-                    .merge(source, target, merge)
-                    .await
-                    .map_err(|failure| Failure { retry: Retry::Never, ..failure })?;
-            }
+            Some(merge) => writing.merge(source, target, merge).await.map_err(|failure| {
+                match (writing.written.load(Relaxed), failure.retry) {
+                    (0, Retry::Never | Retry::Safe) => failure,
+                    // No client may repeat such a request by itself.
+                    (written, _) => outcome::partial(failure, written),
+                }
+            })?,
         }
         Ok(OpReply::Found { documents: Vec::new(), next: Vec::new() })
     }
@@ -79,10 +82,17 @@ impl Writing<'_> {
             deadline,
             request_id: self.call.request_id.clone(),
         };
-        match call.op.is_read() {
-            true => self.router.read(self.group, call).await,
-            false => self.router.run_write(self.group, &call).await,
+        if call.op.is_read() {
+            return self.router.read(self.group, call).await;
         }
+        let reply = self.router.run_write(self.group, &self.router.with_choice_of_triggers(call)?).await?;
+        let written = match &reply {
+            OpReply::Inserted { ids } => ids.len() as u64,
+            OpReply::Updated { modified, upserted_id, .. } => modified + u64::from(upserted_id.is_some()),
+            _ => 0,
+        };
+        self.written.fetch_add(written, Relaxed);
+        Ok(reply)
     }
 
     /// Reads a page, and returns it with the request for the next one.
@@ -186,9 +196,17 @@ impl Writing<'_> {
     }
 
     async fn merge_batch(&self, target: &str, merge: &Merge, documents: Vec<RawDocumentBuf>) -> Result<(), Failure> {
-        let merges = documents.into_iter().map(|document| self.merge_one(target, merge, document));
+        // After a failure, no write begins, but those under way are awaited, so that they are counted.
+        let has_failed = &AtomicBool::new(false);
+        let merges = documents.into_iter().map(|document| async move {
+            if has_failed.load(Relaxed) {
+                return Ok(None);
+            }
+            self.merge_one(target, merge, document).await.inspect_err(|_| has_failed.store(true, Relaxed))
+        });
         let merges = futures::stream::iter(merges.collect::<Vec<_>>()).buffered(MERGE_CONCURRENCY);
-        let unmatched: Vec<Option<RawDocumentBuf>> = merges.try_collect().await?;
+        let outcomes: Vec<_> = merges.collect().await;
+        let unmatched: Vec<Option<RawDocumentBuf>> = outcomes.into_iter().collect::<Result<_, _>>()?;
         self.insert(target, unmatched.into_iter().flatten().collect()).await
     }
 

@@ -33,7 +33,7 @@ impl ReadCost {
                 return Self::Plain;
             }
             Op::GetAccess { .. } => return Self::Point,
-            Op::Positioned(op) => return Self::of(op),
+            Op::Positioned(op) | Op::WithoutTriggers(op) => return Self::of(op),
             Op::Guarded { op, guard } => {
                 return match Self::of(op) {
                     Self::Plain if !is_plain(&guard.visible) || !is_plain(&guard.before) => Self::Unknown,

@@ -71,15 +71,25 @@ impl Router {
         let Caller::User(user) = &call.caller else {
             return self.write(group, call, session).await;
         };
+        let mut may_be_partial = false;
+        let refused = |failure: Failure, may_be_partial: bool| match may_be_partial {
+            true => {
+                let reason = "the access rules changed during the write, which may have changed some of its documents";
+                Failure::new(ErrorCode::DatabasePartialWrite, format!("{reason}: {}", failure.message), Retry::Never)
+            }
+            false => failure,
+        };
         for attempt in 0..RECOMPILATIONS_MAX {
-            let op = self.enforced(group, call, user, attempt > 0).await?;
-            let held = own(call, op, call.read_level);
+            let enforced = self.enforced(group, call, user, attempt > 0).await;
+            let held = own(call, enforced.map_err(|failure| refused(failure, may_be_partial))?, call.read_level);
             match self.write(group, &held, session).await {
-                Err(failure) if failure.code == ErrorCode::AccessChanged => {}
+                Err(failure) if failure.code == ErrorCode::AccessChanged => {
+                    may_be_partial |= call.op.is_bulk() && failure.retry == Retry::SameSequence;
+                }
                 outcome => return outcome,
             }
         }
-        Err(changed_too_often())
+        Err(refused(changed_too_often(), may_be_partial))
     }
 
     /// What an end user may see of a collection by a query: a filter, and the version of the rules that say so.

@@ -23,7 +23,9 @@ use crate::session::{self, Seen, StepProgress};
 use crate::state::State;
 use crate::validator::Validator;
 use crate::write::{Failure, Writer};
-use crate::{change, definition, expiry, history, index_build, manage, owner_index, semantics, total, transaction};
+use crate::{
+    bulk, change, definition, expiry, history, index_build, manage, owner_index, semantics, total, transaction,
+};
 
 /// What the operation of one command needs to know about its place.
 pub(crate) struct Place {
@@ -84,6 +86,7 @@ pub(crate) fn command(
         progress.counts = step.earlier;
     }
     let place = Place { log_index, now_ms: command.now_ms };
+    let changed_before = progress.counts.modified;
     let write = |state: &mut State, draft: &mut Draft<'_>| -> Result<Executed, Failure> {
         let executed = execute(state, draft, &place, &command, progress)?;
         definition::log(state, draft, &place, &command.env, &command.op)?;
@@ -97,7 +100,10 @@ pub(crate) fn command(
         Ok(executed) => Ok(executed),
         Err(Failure::Refused(error)) => {
             draft.rollback();
-            Err(error)
+            match state.level() >= bulk::LEVEL {
+                true => Err(bulk::after_steps(error, changed_before, state.author.as_ref())),
+                false => Err(error),
+            }
         }
         Err(Failure::Storage(error)) => return Err(error),
     };
@@ -169,6 +175,7 @@ fn execute(
 ) -> Result<Executed, Failure> {
     let env = command.env.as_str();
     let (op, guard) = command.op.parts();
+    let runs_triggers = !matches!(command.op, WriteOp::WithoutTriggers(_));
     let find = |state: &State, name: &str| {
         let collection = state.catalog.require(env, name).cloned()?;
         if let Some(guard) = guard {
@@ -188,6 +195,7 @@ fn execute(
         WriteOp::Insert { collection, documents } => {
             let collection = find(state, collection)?;
             let mut writer = Writer::new(draft, state, &collection, place.now_ms);
+            writer.runs_triggers = runs_triggers;
             let ids = change::insert(&mut writer, documents, guard, place.now_ms)?;
             writer.commit(state, place.log_index)?;
             Ok(OpReply::Inserted { ids }.into())
@@ -195,6 +203,7 @@ fn execute(
         WriteOp::WriteOne(one) => {
             let collection = find(state, &one.target.collection)?;
             let mut writer = Writer::new(draft, state, &collection, place.now_ms);
+            writer.runs_triggers = runs_triggers;
             let reply = change::write_one(&mut writer, one, guard, place.now_ms)?;
             writer.commit(state, place.log_index)?;
             Ok(reply.into())
@@ -205,6 +214,7 @@ fn execute(
             }
             let collection = find(state, &step.target.collection)?;
             let mut writer = Writer::new(draft, state, &collection, place.now_ms);
+            writer.runs_triggers = runs_triggers;
             let executed = change::write_step(&mut writer, step, guard, progress, place.now_ms)?;
             writer.commit(state, place.log_index)?;
             Ok(executed)
@@ -250,7 +260,9 @@ fn execute(
         WriteOp::CommitChecked(checked) => transaction::commit_checked(state, draft, place, env, checked),
         WriteOp::Guarded { .. } => Err(Error::internal("access guards cannot be nested").into()),
         WriteOp::Authored { .. } => Err(Error::internal("authors cannot be nested").into()),
-        WriteOp::Fenced { .. } | WriteOp::Repeated { .. } => Err(Error::internal("conditions cannot be nested").into()),
+        WriteOp::Fenced { .. } | WriteOp::Repeated { .. } | WriteOp::WithoutTriggers(_) => {
+            Err(Error::internal("conditions cannot be nested").into())
+        }
         WriteOp::History { collection, step } => history::execute(state, draft, place, (env, collection), step),
         WriteOp::Expire { collection, index, ids } => expiry::step(state, draft, place, (*collection, *index), ids),
         WriteOp::SetValidator { collection, schema, level } => {

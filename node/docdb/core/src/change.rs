@@ -5,6 +5,7 @@
 use bson::{RawDocument, RawDocumentBuf};
 
 use crate::apply::{Executed, many_reply};
+use crate::bulk;
 use crate::change_log::ChangeKind;
 use crate::command::{Change, CommandReply, StepCounts, Target, WriteOne, WriteStep};
 use crate::error::{Error, ErrorCode, Result};
@@ -99,26 +100,35 @@ impl<'a> Parsed<'a> {
         self.carry_out(writer, id, before).map(Some)
     }
 
-    /// Changes a document that matches.
-    fn carry_out(&self, writer: &mut Writer<'_, '_>, id: &[u8], before: RawDocumentBuf) -> Result<Changed, Failure> {
+    /// The effect on a document that matches, if the guard allows it. A removal has no `after`.
+    pub(crate) fn permitted_effect(&self, before: &RawDocument) -> Result<Effect> {
         let collection = &self.target.collection;
         if let Some(held) = &self.held {
-            held.checks.before(&before, collection)?;
+            held.checks.before(before, collection)?;
         }
+        if matches!(self.target.change, Change::Remove) {
+            return Ok(Effect { after: None, modified: true });
+        }
+        let effect = self.effect(before, false)?;
+        if let (Some(held), Some(after)) = (&self.held, &effect.after) {
+            held.checks.after(after, collection)?;
+        }
+        Ok(effect)
+    }
+
+    /// Changes a document that matches.
+    fn carry_out(&self, writer: &mut Writer<'_, '_>, id: &[u8], before: RawDocumentBuf) -> Result<Changed, Failure> {
+        let Effect { after, modified } = self.permitted_effect(&before)?;
         let kind = match self.target.change {
             Change::Remove => {
                 writer.remove(id, &before)?;
-                return Ok(Changed { modified: true, after: None });
+                return Ok(Changed { modified, after: None });
             }
             Change::Update(_) => ChangeKind::Update,
             Change::Replace(_) => ChangeKind::Replace,
         };
-        let Effect { after, modified } = self.effect(&before, false)?;
         match after {
             Some(after) => {
-                if let Some(held) = &self.held {
-                    held.checks.after(&after, collection)?;
-                }
                 writer.change(kind, id, &before, &after)?;
                 Ok(Changed { modified, after: Some(after) })
             }
@@ -297,6 +307,7 @@ pub(crate) fn write_step(
                     is_cut = true;
                     break;
                 }
+                Err(Failure::Refused(error)) => return Err(bulk::at_document(error, id, guard).into()),
                 Err(failure) => return Err(failure),
             }
             is_first = false;

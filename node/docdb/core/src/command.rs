@@ -192,6 +192,8 @@ pub(crate) enum WriteOp {
         age_ms: u64,
         op: Box<WriteOp>,
     },
+    /// An insert, update or removal that change triggers do not see. From feature level 6.
+    WithoutTriggers(Box<WriteOp>),
 }
 
 impl WriteOp {
@@ -199,6 +201,7 @@ impl WriteOp {
     pub(crate) fn parts(&self) -> (&Self, Option<&Guard>) {
         match self {
             Self::Guarded { guard, op } => (op, Some(guard)),
+            Self::WithoutTriggers(op) => (op, None),
             op => (op, None),
         }
     }
@@ -206,7 +209,7 @@ impl WriteOp {
     /// How many documents it carries as they shall be.
     pub(crate) fn whole_documents(&self) -> usize {
         match self {
-            Self::Guarded { op, .. } => op.whole_documents(),
+            Self::Guarded { op, .. } | Self::WithoutTriggers(op) => op.whole_documents(),
             Self::History {
                 step: history::Step::Undo { candidates, .. } | history::Step::CheckedUndo { candidates, .. },
                 ..

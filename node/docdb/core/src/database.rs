@@ -125,6 +125,7 @@ pub struct Database {
     checked: Mutex<Option<Checked>>,
     /// One for each environment that is being copied from this replica.
     trackers: Mutex<Vec<Weak<Mutex<Tracker>>>>,
+    pub(crate) bulk_checks: crate::bulk::Checks,
 }
 
 impl Database {
@@ -138,6 +139,7 @@ impl Database {
             level: AtomicU32::new(state.level()),
             supported_level: AtomicU32::new(manage::LEVEL),
             checked: Mutex::new(None),
+            bulk_checks: crate::bulk::Checks::default(),
             trackers: Mutex::default(),
             state: Mutex::new(state),
             published,

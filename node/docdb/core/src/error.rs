@@ -45,6 +45,8 @@ pub enum ErrorCode {
     TransactionConflict,
     /// A repeated write was not applied, because its first attempt may have been.
     OutcomeUnknown,
+    /// A write to many documents has failed after changing some of them. Stored from feature level 6.
+    PartialWrite,
 }
 
 impl ErrorCode {
@@ -67,6 +69,7 @@ impl ErrorCode {
             Self::AccessChanged => "ACCESS_CHANGED",
             Self::TransactionConflict => "DATABASE_TRANSACTION_CONFLICT",
             Self::OutcomeUnknown => "OUTCOME_UNKNOWN",
+            Self::PartialWrite => "DATABASE_PARTIAL_WRITE",
         }
     }
 }

@@ -11,8 +11,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_bytes::ByteBuf;
 
+use crate::bulk::Rehearsal;
 use crate::codec::{self, DecodeError, Magic};
-use crate::command::{Change, StepCounts, Target, WriteOne, WriteOp, WriteStep};
+use crate::command::{Change, SessionSequence, StepCounts, Target, WriteOne, WriteOp, WriteStep};
 use crate::fence::{Fence, Unclaimed};
 use crate::guard::{Guard, Joined};
 use crate::history;
@@ -22,6 +23,7 @@ use crate::transaction::{
     AccessVersion, CheckedTransaction, ReadDocument, ReadQuery, RequiredDocument, Transaction, WrittenDocument,
     fingerprint,
 };
+use crate::trigger::{Trigger, TriggerKind};
 
 const POSITION: Position = Position { log_index: 7, op: 8 };
 
@@ -150,6 +152,7 @@ fn write_operations() {
             op: Box::new(WriteOp::OpenSession),
         },
         WriteOp::Repeated { age_ms: 1, op: Box::new(WriteOp::OpenSession) },
+        WriteOp::WithoutTriggers(Box::new(WriteOp::OpenSession)),
     ];
     check(&variants, include_str!("golden/write_op.txt"));
 }
@@ -214,6 +217,12 @@ fn operations() {
         Op::DescribeCollections { collections: vec![name()] },
         history::Request::Document { id: ByteBuf::from([1]), before: 2, limit: 3 }.into_op("c"),
         Management::Check.into_op(),
+        Op::Rehearse(Box::new(Rehearsal {
+            write: *inner(),
+            triggers: vec![Trigger { kinds: vec![TriggerKind::Enter], filter: doc(1) }],
+            name: Some(SessionSequence { session: 2, sequence: 3 }),
+        })),
+        Op::WithoutTriggers(inner()),
     ];
     check(&variants, include_str!("golden/op.txt"));
 }

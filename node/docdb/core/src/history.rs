@@ -47,7 +47,7 @@ use serde_bytes::ByteBuf;
 pub use self::answer::Answer;
 pub use self::erasure::{Erased, Person, Traces};
 pub use self::list::{DocumentChange, DocumentChanges, Operation, Operations, Order, Search};
-pub use self::plan::{Basis, Candidate, Plan, Selection, Trigger, Undo};
+pub use self::plan::{Basis, Candidate, Plan, Selection, Undo};
 pub(crate) use self::record::{Recorder, begin, begin_all};
 pub use self::revert::{Conflict, Reason, Resolutions};
 pub(crate) use self::trim::{PendingTrim, pending as pending_trims};

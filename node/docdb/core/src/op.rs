@@ -4,6 +4,7 @@
 use bson::RawDocumentBuf;
 use serde::{Deserialize, Serialize};
 
+use crate::bulk::Rehearsal;
 use crate::guard::{Guard, Joined};
 use crate::history;
 use crate::keys::Position;
@@ -274,6 +275,10 @@ pub enum Op {
     },
     /// A write that only the node itself may issue.
     Manage(Box<ManageOp>),
+    /// What an update or a removal would do. Only reads. Forwarded from feature level 6.
+    Rehearse(Box<Rehearsal>),
+    /// An insert, update or removal that change triggers do not see. Only the router makes it. From feature level 6.
+    WithoutTriggers(Box<Op>),
 }
 
 impl Op {
@@ -294,7 +299,13 @@ impl Op {
                 | Self::GuardedJoin { .. }
                 | Self::DescribeCollections { .. }
                 | Self::History { .. }
+                | Self::Rehearse(_)
         ) || matches!(self, Self::Guarded { op, .. } | Self::Positioned(op) if op.is_read())
+    }
+
+    /// Whether it may write many documents in several commands, and so be left half done.
+    pub fn is_bulk(&self) -> bool {
+        matches!(self, Self::Update { update: UpdateOp { multi: true, .. }, .. } | Self::Remove { multi: true, .. })
     }
 
     /// Whether it is a [`Self::Manage`].
@@ -331,7 +342,9 @@ impl Op {
             Self::Explain(inner)
             | Self::Guarded { op: inner, .. }
             | Self::GuardedJoin { op: inner, .. }
-            | Self::Positioned(inner) => inner.collection(),
+            | Self::Positioned(inner)
+            | Self::WithoutTriggers(inner) => inner.collection(),
+            Self::Rehearse(rehearsal) => rehearsal.write.collection(),
         }
     }
 }

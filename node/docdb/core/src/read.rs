@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bson::{RawDocument, RawDocumentBuf, doc};
 
 use crate::aggregate::{self, Request};
+use crate::bulk;
 use crate::catalog::{self, Catalog, Collection, Index, IndexState};
 use crate::error::{Error, Result};
 use crate::executor;
@@ -49,6 +50,7 @@ impl<'a> Snapshot<'a> {
             }
             Op::ListIndexes { collection } => self.list_indexes(self.catalog.require(env, collection)?),
             Op::History { collection, request } => history::read(self, env, collection, request),
+            Op::Rehearse(rehearsal) => bulk::rehearse(self, env, rehearsal),
             Op::Explain(op) => explain::explain(self, env, op),
             Op::Aggregate { collection, pipeline, seed } => {
                 let request = Request {

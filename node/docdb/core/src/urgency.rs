@@ -99,7 +99,10 @@ fn of_op(env: &str, op: &WriteOp) -> Urgency {
             }
         }
         WriteOp::Manage(management) => of_management(management),
-        WriteOp::Authored { op, .. } | WriteOp::Fenced { op, .. } | WriteOp::Repeated { op, .. } => of_op(env, op),
+        WriteOp::Authored { op, .. }
+        | WriteOp::Fenced { op, .. }
+        | WriteOp::Repeated { op, .. }
+        | WriteOp::WithoutTriggers(op) => of_op(env, op),
         WriteOp::History { step, .. } => match step {
             history::Step::Undo { .. } | history::Step::CheckedUndo { .. } => Urgency::Ordinary,
             _ => Urgency::Owner,

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use bson::spec::ElementType;
 use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 
-use crate::catalog::Collection;
+use crate::catalog::{Collection, Index};
 use crate::change_log::{ChangeKind, ChangeRef};
 use crate::draft::Draft;
 use crate::error::{Error, ErrorCode, ErrorKind, Result};
@@ -165,10 +165,7 @@ impl<'a, 's> Writer<'a, 's> {
         before: &RawDocument,
         after: &RawDocument,
     ) -> Result<(), Failure> {
-        check_size(after)?;
-        if encoded_id(after)? != id {
-            return Err(Failure::Refused(Error::invalid("the _id of a document cannot be changed; omit it")));
-        }
+        check_replacement(id, after)?;
         self.validate(after)?;
         self.change_entries(id, Some(before), Some(after))?;
         self.draft.put(Family::Docs, keys::document(self.collection.id, id), after.as_bytes().to_vec());
@@ -299,18 +296,7 @@ impl<'a, 's> Writer<'a, 's> {
         for key in new.iter().filter(|key| old.binary_search(key).is_err() || index.spec.unique) {
             if index.spec.unique && !mutant::has("unique-outside-apply") {
                 match self.draft.get(Family::Index, key)? {
-                    Some(holder) if holder != id => {
-                        return Err(Failure::Refused(
-                            Error::new(
-                                ErrorCode::DuplicateWrite,
-                                format!(
-                                    "another document of collection '{}' has the same value in unique index '{}'",
-                                    self.collection.name, index.spec.name
-                                ),
-                            )
-                            .with_kind(ErrorKind::DuplicateKey { index: index.spec.name.clone() }),
-                        ));
-                    }
+                    Some(holder) if holder != id => return Err(duplicate_key(&self.collection, index).into()),
                     Some(_) => continue,
                     None => {}
                 }
@@ -396,6 +382,23 @@ impl Effects {
 /// A stored value as the document that it is.
 pub(crate) fn stored_document(bytes: Vec<u8>) -> StorageResult<RawDocumentBuf> {
     RawDocumentBuf::from_bytes(bytes).map_err(|error| StorageError::corrupt(format!("stored document: {error}")))
+}
+
+/// Refuses a new version of the document with this encoded `_id` that no collection could store.
+pub(crate) fn check_replacement(id: &[u8], after: &RawDocument) -> Result<()> {
+    check_size(after)?;
+    if encoded_id(after)? != id {
+        return Err(Error::invalid("the _id of a document cannot be changed; omit it"));
+    }
+    Ok(())
+}
+
+pub(crate) fn duplicate_key(collection: &Collection, index: &Index) -> Error {
+    let message = format!(
+        "another document of collection '{}' has the same value in unique index '{}'",
+        collection.name, index.spec.name
+    );
+    Error::new(ErrorCode::DuplicateWrite, message).with_kind(ErrorKind::DuplicateKey { index: index.spec.name.clone() })
 }
 
 fn check_size(document: &RawDocument) -> Result<()> {

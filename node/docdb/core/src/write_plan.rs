@@ -8,16 +8,13 @@
 //! in the log by the leader's knowledge; to keep two concurrent ones from both inserting it needs a
 //! unique index, as in MongoDB.
 
-use std::collections::VecDeque;
-
 use bson::{RawDocument, RawDocumentBuf};
 use serde_bytes::ByteBuf;
 
 use crate::advice::Finding;
+use crate::bulk::{self, ManyProgress};
 use crate::catalog;
-use crate::command::{
-    Change, Command, CommandReply, SessionSequence, StepCounts, Target, WriteOne, WriteOp, WriteStep, decode_reply,
-};
+use crate::command::{Change, Command, CommandReply, SessionSequence, Target, WriteOne, WriteOp, decode_reply};
 use crate::database::Database;
 use crate::dry_run::{has_patterns, rehearse};
 use crate::error::{Error, ErrorCode, Result};
@@ -27,16 +24,11 @@ use crate::filter::{Filter, FilterContext};
 use crate::guard::Guard;
 use crate::history::{self, Author};
 use crate::index_options;
-use crate::limits::{
-    CANDIDATES_MAX, INSERT_DOCUMENTS_MAX, PLANNED_IDS_MAX, READ_DOCUMENTS_EXAMINED_MAX, REPLANS_MAX, STEP_BYTES_MAX,
-    STEP_DOCUMENTS_MAX, STEP_EXAMINED_MAX,
-};
+use crate::limits::{CANDIDATES_MAX, INSERT_DOCUMENTS_MAX, READ_DOCUMENTS_EXAMINED_MAX, REPLANS_MAX};
 use crate::manage::ManageOp;
 use crate::op::{Op, OpReply};
-use crate::planner::{self, Access};
 use crate::query::{Budget, Examined, Query, parse_filter};
 use crate::read::Snapshot;
-use crate::scan::Scan;
 use crate::semantics;
 use crate::session::{self, Seen};
 use crate::sort::Sort;
@@ -76,6 +68,7 @@ pub struct WritePlan {
     work: Work,
     /// What the write is held to.
     guard: Option<Box<Guard>>,
+    runs_triggers: bool,
     author: Option<Author>,
     conditions: Conditions,
     replans: u32,
@@ -98,26 +91,13 @@ enum Work {
     Many { target: Target, progress: ManyProgress },
 }
 
-#[derive(Default)]
-struct ManyProgress {
-    /// The session's own memory of earlier steps has been asked.
-    is_resumed: bool,
-    /// An index has been read. Until then each step is planned again: it may have run out of time, or an index may have become ready.
-    is_planned: bool,
-    /// Encoded `_id` up to which all is done; empty before the first step.
-    done_to: Vec<u8>,
-    /// Encoded `_id`s of the step that was planned last.
-    planned: Vec<Vec<u8>>,
-    counts: StepCounts,
-    /// Encoded `_id`s found through an index that are still to do; `None`: walk the collection.
-    found: Option<VecDeque<Vec<u8>>>,
-}
-
 impl WritePlan {
     /// Begins a write; refuses what is wrong whatever the database holds.
     pub fn new(env: &str, op: Op, session: Option<SessionSequence>) -> Result<Self> {
         catalog::check_name("environment", env)?;
+        let runs_triggers = !matches!(op, Op::WithoutTriggers(_));
         let (op, guard) = match op {
+            Op::WithoutTriggers(op) => (*op, None),
             Op::Guarded { op, guard } => {
                 if !matches!(&*op, Op::Insert { .. } | Op::Update { .. } | Op::Remove { .. }) {
                     return Err(Error::internal("this write operation does not accept an access guard"));
@@ -132,6 +112,7 @@ impl WritePlan {
             session,
             work: work(op)?,
             guard,
+            runs_triggers,
             author: None,
             conditions: Conditions::default(),
             replans: 0,
@@ -193,6 +174,19 @@ impl WritePlan {
         matches!(&self.work, Work::Many { progress, .. } if progress.counts.matched > 0)
     }
 
+    /// Documents that its steps are known to have changed, also in earlier attempts.
+    pub fn changed(&self) -> u64 {
+        match &self.work {
+            Work::Many { progress, .. } => progress.counts.modified,
+            _ => 0,
+        }
+    }
+
+    /// Whether it has checked some of its matches, but not all. It has then written nothing.
+    pub fn is_checking(&self) -> bool {
+        matches!(&self.work, Work::Many { progress, .. } if progress.is_checking())
+    }
+
     /// Whether `next` only returns the outcome.
     pub fn is_done(&self) -> bool {
         self.outcome.is_some()
@@ -220,17 +214,31 @@ impl WritePlan {
     /// What to do next. `now_ms` is stamped into the command; `expired` says whether the caller has
     /// stopped waiting.
     pub fn next(&mut self, database: &Database, now_ms: i64, expired: &dyn Fn() -> bool) -> Result<Step> {
+        loop {
+            if let Some(step) = self.advance(database, now_ms, expired)? {
+                return Ok(step);
+            }
+        }
+    }
+
+    /// Like [`Self::next`], but returns `None` after each page of a check, so that the caller can schedule them.
+    pub fn advance(&mut self, database: &Database, now_ms: i64, expired: &dyn Fn() -> bool) -> Result<Option<Step>> {
         if let Some(outcome) = self.outcome.take() {
-            return Ok(Step::Done(outcome));
+            return Ok(Some(Step::Done(outcome)));
+        }
+        if !self.runs_triggers && database.level() < bulk::LEVEL {
+            return Err(bulk::cannot_skip_triggers());
         }
         let _semantics = semantics::Scope::of_level(database.level());
         let budget = Budget { documents_examined_max: self.documents_examined_max, ..Budget::new(expired) };
         let op = self.plan(database, now_ms, &budget);
         self.examined.add(budget.examined.get());
         self.findings = budget.advisor.take();
+        let Some(op) = op? else { return Ok(None) };
         let op = match &self.guard {
-            Some(guard) => WriteOp::Guarded { guard: guard.clone(), op: Box::new(op?) },
-            None => op?,
+            Some(guard) => WriteOp::Guarded { guard: guard.clone(), op: Box::new(op) },
+            None if self.runs_triggers => op,
+            None => WriteOp::WithoutTriggers(Box::new(op)),
         };
         let is_keyed = self.session.is_some_and(SessionSequence::is_keyed);
         let op = match self.conditions.age_ms.filter(|_| is_keyed && database.level() >= fence::LEVEL) {
@@ -245,14 +253,14 @@ impl WritePlan {
             Some(author) => WriteOp::Authored { author: author.clone(), op: Box::new(op) },
             None => op,
         };
-        Ok(Step::Propose(Command { env: self.env.clone(), session: self.session, now_ms, op }.encode()?))
+        Ok(Some(Step::Propose(Command { env: self.env.clone(), session: self.session, now_ms, op }.encode()?)))
     }
 
     /// The next command without its guard, after a look at what is stored.
-    fn plan(&mut self, database: &Database, now_ms: i64, budget: &Budget<'_>) -> Result<WriteOp> {
+    fn plan(&mut self, database: &Database, now_ms: i64, budget: &Budget<'_>) -> Result<Option<WriteOp>> {
         let (env, session) = (self.env.as_str(), self.session);
         let guard = self.guard.as_deref();
-        Ok(match &mut self.work {
+        Ok(Some(match &mut self.work {
             Work::Direct(op) => WriteOp::clone(op),
             Work::Tried(one) => {
                 database.with_snapshot(budget, now_ms, |snapshot| {
@@ -283,11 +291,12 @@ impl WritePlan {
                 WriteOp::CommitChecked(checked.clone())
             }
             Work::Many { target, progress } => {
-                WriteOp::WriteStep(database.with_snapshot(budget, now_ms, |snapshot| {
-                    plan_step(snapshot, env, (target, guard), progress, session)
-                })?)
+                let step = database.with_snapshot(budget, now_ms, |snapshot| {
+                    progress.next_step(snapshot, &database.bulk_checks, env, (target, guard), session)
+                })?;
+                return Ok(step.map(WriteOp::WriteStep));
             }
-        })
+        }))
     }
 
     /// Takes the reply of the command that `next` gave, as `Database::apply` returned it.
@@ -295,15 +304,7 @@ impl WritePlan {
         match decode_reply(reply) {
             Ok(CommandReply::Op(reply)) => self.outcome = Some(reply),
             Ok(CommandReply::StepDone { done_to, counts }) => match &mut self.work {
-                Work::Many { progress, .. } => {
-                    if let Some(found) = &mut progress.found {
-                        // The step may have been cut. A walk of the collection finds again what it left.
-                        let left = progress.planned.drain(..).filter(|id| *id > done_to);
-                        left.rev().for_each(|id| found.push_front(id));
-                    }
-                    progress.done_to = done_to;
-                    progress.counts = counts;
-                }
+                Work::Many { progress, .. } => progress.step_done(done_to, counts),
                 _ => {
                     return Err(Error::internal("unexpected reply to a write step"));
                 }
@@ -409,6 +410,8 @@ fn work(op: Op) -> Result<Work> {
         | Op::GuardedJoin { .. }
         | Op::DescribeCollections { .. }
         | Op::History { .. }
+        | Op::Rehearse(_)
+        | Op::WithoutTriggers(_)
         | Op::Guarded { .. } => {
             return Err(Error::internal("a read operation reached the write path"));
         }
@@ -458,7 +461,7 @@ fn check_insert(documents: &[RawDocumentBuf]) -> Result<()> {
 }
 
 /// What is known about the request before this plan.
-fn seen(snapshot: &Snapshot<'_>, session: Option<SessionSequence>) -> Result<Seen> {
+pub(crate) fn seen(snapshot: &Snapshot<'_>, session: Option<SessionSequence>) -> Result<Seen> {
     match session {
         None => Ok(Seen::New),
         Some(request) => session::peek(snapshot.view, request)?,
@@ -466,7 +469,34 @@ fn seen(snapshot: &Snapshot<'_>, session: Option<SessionSequence>) -> Result<See
 }
 
 /// What a write is about and what it is held to.
-type Held<'a> = (&'a Target, Option<&'a Guard>);
+pub(crate) type Held<'a> = (&'a Target, Option<&'a Guard>);
+
+/// Which documents a write would try.
+pub(crate) enum Matches {
+    /// At most the one with this encoded `_id`.
+    First(Option<Vec<u8>>),
+    All,
+}
+
+/// The target of an update or a removal, and which of its matches it is about.
+pub(crate) fn matches_of(snapshot: &Snapshot<'_>, env: &str, op: Op) -> Result<(Target, Matches)> {
+    let first = |ids: Vec<ByteBuf>| Matches::First(ids.into_iter().next().map(ByteBuf::into_vec));
+    let one = match work(op)? {
+        Work::Many { target, .. } => return Ok((target, Matches::All)),
+        Work::One { target, sort, .. } => {
+            let ids = find_candidates(snapshot, env, (&target, None), &sort, None)?;
+            return Ok((target, first(ids)));
+        }
+        Work::Tried(one) => Some(one),
+        Work::Direct(op) => match *op {
+            WriteOp::WriteOne(one) => Some(one),
+            _ => None,
+        },
+        Work::Commit(_) => None,
+    };
+    let one = one.ok_or_else(|| Error::invalid("only an update or a removal can be rehearsed"))?;
+    Ok((one.target, first(one.candidates)))
+}
 
 /// The documents that a single write should try, in its order.
 fn find_candidates(
@@ -491,105 +521,10 @@ fn find_candidates(
     Ok(ids.into_iter().map(ByteBuf::from).collect())
 }
 
-fn query_of(snapshot: &Snapshot<'_>, (target, guard): Held<'_>) -> Result<Query> {
+pub(crate) fn query_of(snapshot: &Snapshot<'_>, (target, guard): Held<'_>) -> Result<Query> {
     let filter = match guard {
         Some(guard) => parse_filter(&guard.narrow(&target.filter), snapshot.now_ms)?,
         None => parse_filter(&target.filter, snapshot.now_ms)?,
     };
     Query::by_filter(filter)
-}
-
-fn plan_step(
-    snapshot: &Snapshot<'_>,
-    env: &str,
-    held: Held<'_>,
-    progress: &mut ManyProgress,
-    session: Option<SessionSequence>,
-) -> Result<WriteStep> {
-    let target = held.0;
-    if !std::mem::replace(&mut progress.is_resumed, true) {
-        match seen(snapshot, session)? {
-            Seen::New => {}
-            Seen::InProgress(earlier) => {
-                progress.done_to = earlier.done_to;
-                progress.counts = earlier.counts;
-            }
-            // Any command under this name returns the outcome.
-            Seen::Finished(_) => return Ok(step(target, progress, Vec::new(), true)),
-        }
-    }
-    let (ids, is_last) = next_ids(snapshot, env, held, progress)?;
-    if has_patterns(target) {
-        // One that is not the first ends the step before itself.
-        let collection = snapshot.catalog.require(env, &target.collection)?;
-        rehearse(snapshot, collection, held, ids.get(..1).unwrap_or_default())?;
-    }
-    progress.planned.clone_from(&ids);
-    Ok(step(target, progress, ids, is_last))
-}
-
-fn step(target: &Target, progress: &ManyProgress, ids: Vec<Vec<u8>>, last: bool) -> WriteStep {
-    let ids = ids.into_iter().map(ByteBuf::from).collect();
-    WriteStep { target: target.clone(), ids, last, earlier: progress.counts }
-}
-
-/// The next documents of a write to many, ascending, and whether they are the last.
-fn next_ids(
-    snapshot: &Snapshot<'_>,
-    env: &str,
-    held: Held<'_>,
-    progress: &mut ManyProgress,
-) -> Result<(Vec<Vec<u8>>, bool)> {
-    let collection = snapshot.catalog.require(env, &held.0.collection)?;
-    let mut query = query_of(snapshot, held)?;
-    query.after.clone_from(&progress.done_to);
-    if !progress.is_planned {
-        let mut scan = snapshot.plan(collection, &query)?;
-        if !matches!(scan.plan.access, Access::Collection { .. }) {
-            // The plan must not depend on the limit: a trial would read all documents up to it.
-            query.limit = Some(PLANNED_IDS_MAX as u64 + 1);
-            let mut ids = executor::ids(&mut scan, &query)?;
-            query.limit = None;
-            // A query by distance finds the nearest first.
-            ids.sort_unstable();
-            progress.is_planned = true;
-            progress.found = (ids.len() <= PLANNED_IDS_MAX).then(|| ids.into());
-        }
-    }
-    if let Some(found) = &mut progress.found {
-        let size = found.len().min(STEP_DOCUMENTS_MAX);
-        let ids: Vec<_> = found.drain(..size).collect();
-        return Ok((ids, found.is_empty()));
-    }
-    let plan = planner::by_id(collection, &query);
-    query.filter.bind(collection)?;
-    walk(Scan::new(snapshot, collection, plan, &query), &query)
-}
-
-/// The first matches of a scan in `_id` order, as many as one step may touch.
-fn walk(mut scan: Scan<'_>, query: &Query) -> Result<(Vec<Vec<u8>>, bool)> {
-    let mut ids: Vec<Vec<u8>> = Vec::new();
-    let (mut bytes, mut is_last) = (0, true);
-    // Without a budget, a step must end in time even if nothing matches.
-    let entries = match scan.budget.documents_examined_max {
-        u64::MAX => STEP_EXAMINED_MAX,
-        _ => u64::MAX,
-    };
-    let paused_at = scan.run_part(query, entries, &mut |id, document| {
-        bytes += document.as_bytes().len();
-        if ids.len() >= STEP_DOCUMENTS_MAX || (bytes > STEP_BYTES_MAX && !ids.is_empty()) {
-            is_last = false;
-            return Ok(false);
-        }
-        ids.push(id.to_vec());
-        Ok(true)
-    })?;
-    if let Some(id) = paused_at {
-        is_last = false;
-        // Applying the step skips this document if it does not match, and records that the write has come this far.
-        if ids.len() < STEP_DOCUMENTS_MAX && ids.last() != Some(&id) {
-            ids.push(id);
-        }
-    }
-    Ok((ids, is_last))
 }

@@ -1,6 +1,8 @@
 //! The public gRPC data service: document operations for the Rust SDK, the command line and the console, with many
 //! requests on one stream.
 
+mod bulk;
+mod triggers;
 mod watches;
 mod wire;
 
@@ -15,22 +17,38 @@ pub(crate) use wire::document;
 pub use wire::with_id;
 use yunbase_auth::grpc::{Admitted, Authenticator};
 use yunbase_auth::operators::gate::Gate;
-use yunbase_base::call::{Call, Execute, Failure, ReadLevel, Retry};
+use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::random_id;
 use yunbase_base::roles::{Action, Place};
+use yunbase_base::system_store::SystemStore;
 use yunbase_base::transact::Transact;
 use yunbase_insight::Recorder;
 use yunbase_net::multiplex::{StreamLimits, serve};
+use yunbase_net::status::status_of;
 use yunbase_protocol::proto::data_server::{Data, DataServer};
 use yunbase_protocol::proto::{self, RequestFrame, ResponseFrame};
 use yunbase_realtime::Realtime;
-use yunbase_router::{Leaders, OpenSessions, SortedPage};
+use yunbase_router::{Leaders, OpenSessions, SortedPage, WithoutTriggers};
+
+use self::triggers::Choice;
 
 const CALL: &str = "/yunbase.v1.Data/Call";
 const EXECUTE: &str = "/yunbase.v1.Data/Execute";
 /// Largest message: a frame of requests, or one document of 16 MiB with its update.
 const MESSAGE_BYTES_MAX: usize = 40 << 20;
+
+/// Where the triggers and forms are that depend on a collection.
+pub struct Dependents {
+    /// Holds the triggers.
+    pub documents: SystemStore,
+    /// Holds the forms.
+    pub store: ClusterStore,
+    /// Lists the environments.
+    pub map: SharedMap,
+}
 
 /// The `Data` service.
 #[derive(Clone)]
@@ -39,12 +57,21 @@ pub struct DataService {
     sessions: Arc<dyn OpenSessions>,
     leaders: Arc<dyn Leaders>,
     transactions: Arc<dyn Transact>,
+    dependents: Arc<Dependents>,
     authenticator: Authenticator,
     timeout_max: Duration,
     limits: StreamLimits,
     watches: watches::Watches,
     recorder: Arc<Recorder>,
     stopping: watch::Receiver<bool>,
+}
+
+/// How a request has arrived.
+#[derive(Clone, Copy)]
+struct Way {
+    /// By `Execute`, as those of the JSON API do.
+    is_single: bool,
+    triggers: Choice,
 }
 
 impl DataService {
@@ -56,6 +83,7 @@ impl DataService {
         sessions: Arc<dyn OpenSessions>,
         leaders: Arc<dyn Leaders>,
         transactions: Arc<dyn Transact>,
+        dependents: Dependents,
         realtime: Realtime,
         recorder: Arc<Recorder>,
         authenticator: Authenticator,
@@ -67,6 +95,7 @@ impl DataService {
             sessions,
             leaders,
             transactions,
+            dependents: Arc::new(dependents),
             watches: watches::Watches { authenticator: authenticator.clone(), realtime, stopping: stopping.clone() },
             authenticator,
             timeout_max,
@@ -81,13 +110,13 @@ impl DataService {
         DataServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX).max_encoding_message_size(MESSAGE_BYTES_MAX)
     }
 
-    async fn answer(self, admitted: Admitted, request: proto::Request) -> proto::Response {
+    async fn answer(self, admitted: Admitted, request: proto::Request, way: Way) -> proto::Response {
         let (id, began) = (request.id, Instant::now());
         let meter = self.recorder.meter(&request.env);
         let request_id = if request.request_id.is_empty() { random_id() } else { request.request_id.clone() };
         // Only writes need the leader; reads are better spread over all nodes.
         let written = (request.sequence != 0).then(|| request.env.clone());
-        let outcome = self.carry_out(admitted, request, request_id.clone()).await;
+        let outcome = self.carry_out(admitted, request, request_id.clone(), way).await;
         meter.request_ended(began.elapsed(), outcome.is_err());
         let result = outcome.unwrap_or_else(|failure| wire::failed(failure, request_id));
         // Look up the leader now: the one at the start may be the node that delayed the request.
@@ -100,6 +129,7 @@ impl DataService {
         mut admitted: Admitted,
         request: proto::Request,
         request_id: String,
+        way: Way,
     ) -> Result<proto::response::Result, Failure> {
         let wanted = Duration::from_millis(u64::from(request.deadline_ms));
         let timeout = if wanted.is_zero() { self.timeout_max } else { wanted.min(self.timeout_max) };
@@ -128,6 +158,9 @@ impl DataService {
                 Retry::Never,
             )
         })?;
+        if way.is_single {
+            wire::check_explicit(&op)?;
+        }
         match wire::decode_op(op)? {
             wire::DecodedOp::OpenSession => {
                 let place = Place::Environment(&request.env);
@@ -153,8 +186,21 @@ impl DataService {
                 };
                 let call =
                     Call { caller: admitted.caller, env: request.env, op, session, read_level, deadline, request_id };
+                // The gate reports and records the refusal of a caller who lacks the role.
+                let may_write = !call.op.is_read()
+                    && matches!(call.caller, Caller::Administrator { .. })
+                    && admitted.access.allows(Action::of_op(&call.op), Place::Environment(&call.env));
+                if may_write && bulk::needs_check(&call.op, way.triggers) {
+                    Box::pin(self.check_dependents(&call)).await.map_err(|failure| match way.is_single {
+                        true => triggers::with_header_named(failure),
+                        false => failure,
+                    })?;
+                }
                 let gate = Gate::new(
-                    self.execute.clone(),
+                    match may_write && way.triggers == Choice::Skip {
+                        true => Arc::new(WithoutTriggers(self.execute.clone())),
+                        false => self.execute.clone(),
+                    },
                     self.transactions.clone(),
                     Some(self.authenticator.operators().clone()),
                     admitted.access,
@@ -180,6 +226,9 @@ impl Data for DataService {
 
     async fn call(&self, request: Request<Streaming<RequestFrame>>) -> Result<Response<Self::CallStream>, Status> {
         let admitted = self.authenticator.admit(&request, CALL).await?;
+        // Apps write through this stream with the Rust SDK.
+        let triggers = Choice::of(request.metadata(), Choice::Run).map_err(|failure| status_of(failure, ""))?;
+        let way = Way { is_single: false, triggers };
         let frames = request
             .into_inner()
             .take_while(|frame| std::future::ready(frame.is_ok()))
@@ -191,7 +240,7 @@ impl Data for DataService {
             let _ = stopping.wait_for(|stopping| *stopping).await;
         };
         let answers = serve(frames, self.limits, wire::size_of, stop, move |request| {
-            service.clone().answer(admitted.clone(), request)
+            service.clone().answer(admitted.clone(), request, way)
         });
         // Clients wait for the response headers before they send anything, and nginx holds headers back until a frame follows.
         let frames = futures::stream::iter([Vec::new()]).chain(answers);
@@ -200,7 +249,9 @@ impl Data for DataService {
 
     async fn execute(&self, request: Request<proto::Request>) -> Result<Response<proto::Response>, Status> {
         let admitted = self.authenticator.admit(&request, EXECUTE).await?;
-        Ok(Response::new(self.clone().answer(admitted, request.into_inner()).await))
+        let triggers = Choice::of(request.metadata(), Choice::Ask).map_err(|failure| status_of(failure, ""))?;
+        let way = Way { is_single: true, triggers };
+        Ok(Response::new(self.clone().answer(admitted, request.into_inner(), way).await))
     }
 
     type WatchStream = watches::Events;

@@ -81,6 +81,17 @@ fn no_form(env: &str, collection: &str) -> Status {
     ))
 }
 
+/// Whether a collection has a form.
+pub(crate) async fn exists(
+    store: &ClusterStore,
+    map: &SharedMap,
+    env: &str,
+    collection: &str,
+) -> Result<bool, Failure> {
+    let kept: Option<Kept<Form>> = store.kept_one(FORMS, &format!("{env}/{collection}")).await?;
+    Ok(kept.is_some_and(|form| form.record.env_identity == map.env_identity(env)))
+}
+
 impl FormService {
     /// The routes of the service.
     pub fn into_routes(self) -> axum::Router {

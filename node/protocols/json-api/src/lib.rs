@@ -274,7 +274,10 @@ async fn translate(State(api): State<Arc<JsonApi>>, request: Request, services: 
     let content_type = request.headers().get(header::CONTENT_TYPE);
     let content_type = content_type.and_then(|value| value.to_str().ok());
     let essence = content_type.and_then(|value| value.split(';').next());
-    let deadline = Deadline::of(request.headers());
+    let deadline = match request.headers().contains_key("idempotency-key") {
+        true => Err(idempotency_key_refused()),
+        false => Deadline::of(request.headers()),
+    };
     match essence.unwrap_or_default().trim() {
         JSON => {
             let outcome = match deadline {
@@ -302,6 +305,12 @@ async fn translate(State(api): State<Arc<JsonApi>>, request: Request, services: 
             refusal
         }
     }
+}
+
+/// A caller that relies on this header would repeat its writes if it were ignored.
+fn idempotency_key_refused() -> Status {
+    let message = "this API does not take the header `Idempotency-Key`; to have a write applied once, send `session` and `sequence` to `Data/Execute`, or `requestId` to `Functions/Invoke`";
+    status_of(Failure::new(ErrorCode::InvalidParam, message, Retry::Never), "")
 }
 
 /// The same request as a call by gRPC.

@@ -54,11 +54,12 @@ use yunbase_base::state::ERASURES;
 use yunbase_base::system_store::unexpected;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::op::{Op, OpReply};
+use yunbase_docdb_core::trigger::{ENTER_LEVEL, TriggerKind};
 
 pub(crate) use self::delivery::attempt;
 pub(crate) use self::environment::stored_triggers;
 use self::log::SharedLog;
-use self::matching::{KINDS, Matcher};
+use self::matching::Matcher;
 pub use self::unhandled::RestoredTrigger;
 use crate::background::{Background, Tasks, check_name};
 use crate::record::{ChangeRecord, ChangeTrigger};
@@ -69,14 +70,25 @@ pub(crate) fn check(trigger: &ChangeTrigger) -> Result<(), String> {
     if trigger.collection.is_empty() || (trigger.collection.starts_with('_') && trigger.collection != ERASURES) {
         return Err(format!("the collection name must not be empty or begin with `_`, except for `{ERASURES}`"));
     }
-    let unknown = trigger.kinds.iter().find(|kind| !KINDS.contains(&kind.as_str()));
+    let unknown = trigger.kinds.iter().find(|kind| TriggerKind::named(kind).is_none());
     if trigger.kinds.is_empty() || unknown.is_some() {
-        return Err("kinds must be chosen from `insert`, `update` and `delete`".to_owned());
+        return Err("kinds must be chosen from `insert`, `update`, `delete` and `enter`".to_owned());
     }
     if !(0..=RETRIES_MAX).contains(&trigger.retries) {
         return Err(format!("retries must be between 0 and {RETRIES_MAX}"));
     }
     Matcher::new("", trigger).map(drop)
+}
+
+/// Refuses triggers that a node of the previous release would never run.
+pub(crate) fn check_level(triggers: &[ChangeTrigger], level: u32) -> Result<(), String> {
+    match triggers.iter().find(|trigger| trigger.parsed_kinds().contains(&TriggerKind::Enter)) {
+        Some(trigger) if level < ENTER_LEVEL => Err(format!(
+            "trigger `{}`: the kind `enter` needs feature level {ENTER_LEVEL}, but the cluster is at {level}; finalize the upgrade first",
+            trigger.name
+        )),
+        _ => Ok(()),
+    }
 }
 
 /// The current change log position of `env`, where a new trigger starts.

@@ -85,7 +85,7 @@ pub struct ChangeTrigger {
     pub name: String,
     /// The collection.
     pub collection: String,
-    /// Any of `insert`, `update`, `delete`; never empty.
+    /// Any of `insert`, `update`, `delete` and `enter`; never empty.
     pub kinds: Vec<String>,
     /// A query in Extended JSON; empty = all.
     #[serde(default)]

@@ -207,6 +207,9 @@ const ofEnvironment = {
   'Functions/Invoke': { message: { name: 'coupon' }, shows },
   'Functions/Logs': { send: (caller) => rpcStream(caller, 'Functions/Logs', { env, name: 'coupon', limit: 1 }) },
 
+  'Bulk/CheckWrite': { message: { update: { collection: 'orders', filter: {}, update: { $set: { seen: true } }, multi: true } }, shows: /"matched"/ },
+  'Bulk/CheckTriggers': { message: { collection: 'orders', triggers: 'run' } },
+
   'History/ListOperations': { message: { collection: 'orders' }, shows: /"operations"/ },
   'History/ListDocumentChanges': { prepare: removedOrder, message: (_id) => ({ collection: 'orders', document: { _id } }), shows },
   'History/Undo': { prepare: async () => lastOperationOn(await removedOrder()), message: (operation) => ({ collection: 'orders', operations: [operation], triggers: 'skip' }) },

@@ -90,7 +90,6 @@ impl Session {
                 self.shared.output.value(&json!({ "created": collection }))
             }
             CollectionVerb::Rename { collection, to } => {
-                self.warn_of_triggers(&collection).await;
                 if self.only_say(&format!("rename {collection} to {to}"))? {
                     return Ok(());
                 }
@@ -139,7 +138,7 @@ impl Session {
         }
     }
 
-    /// A trigger follows a name, so it gets no more changes once its collection is renamed or dropped.
+    /// A trigger follows a name, so it gets no more changes once its collection is dropped.
     async fn warn_of_triggers(&self, collection: &str) {
         let functions = match self.client.functions().list().await {
             Ok(functions) => functions,

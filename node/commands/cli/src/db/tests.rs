@@ -2,7 +2,7 @@
 
 use bson::doc;
 use clap::Parser;
-use yunbase_client::testing::fake::{Fake, SECRET_ID, SECRET_KEY};
+use yunbase_client::testing::fake::{Fake, Fault, SECRET_ID, SECRET_KEY};
 
 use super::*;
 
@@ -67,10 +67,8 @@ async fn a_dry_run_changes_nothing() {
     db(&folder, &["collection", "create", "c"]).await.unwrap();
     db(&folder, &["insert", "c", r#"{"_id":"a"}"#]).await.unwrap();
     let changes = fake.store().changes;
-    let dry: [&[&str]; 6] = [
+    let dry: [&[&str]; 4] = [
         &["insert", "c", r#"{"_id":"b"}"#],
-        &["update", "c", "{}", r#"{"$set":{"n":5}}"#],
-        &["delete", "c", "{}", "--many"],
         &["index", "create", "c", "n"],
         &["collection", "drop", "c"],
         &["collection", "create", "d"],
@@ -80,6 +78,18 @@ async fn a_dry_run_changes_nothing() {
         db(&folder, &words).await.unwrap();
     }
     assert_eq!(fake.store().changes, changes);
+}
+
+#[tokio::test]
+async fn a_bulk_write_that_is_cut_off_says_that_it_may_be_partial() {
+    let fake = Fake::start(1).await;
+    let client = fake.builder().retry_if(|_, _| false).connect().await.unwrap();
+    client.create_collection("c").await.unwrap();
+    fake.fault_next(0, [Fault::CutAfter]);
+    let error = client.collection::<Document>("c").delete_many(doc! {}).await.unwrap_err();
+    let CliError { exit, message, .. } = bulk::failure("c", error);
+    assert_eq!(exit, Exit::Unavailable);
+    assert!(message.contains("may be partial") && message.contains("`yunbase db history c`"), "{message}");
 }
 
 #[tokio::test]

@@ -8,6 +8,7 @@ use yunbase_transfer::read::{Options, Place, Refusal};
 use super::dump::Part;
 use super::{Conflict, ImportArgs, REJECTED_ROWS_MAX};
 use crate::failure::CliError;
+use crate::triggers::Triggers;
 
 impl ImportArgs {
     /// An import of `file` that can be repeated: a row without an `_id` gets one from the file name and its position.
@@ -26,6 +27,8 @@ impl ImportArgs {
             resume: None,
             // A repetition stores little or nothing.
             no_room_check: true,
+            // The app has already acted on these documents where they come from.
+            triggers: Some(Triggers::Skip),
             // The caller replaces documents only if the user asks to overwrite them.
             options: Options { ignore_base: true, ..Options::default() },
             id_seed: file.file_name().map(|name| name.to_string_lossy().into_owned()),

@@ -3,7 +3,7 @@
 //!
 //! ```json
 //! [{"name": "nightly", "type": "timer", "config": "0 0 3 * * * *", "timeZone": "Asia/Shanghai", "missed": "skip"},
-//!  {"name": "paid", "type": "change", "collection": "orders", "kinds": ["update"], "filter": {"paid": true}, "retries": 5},
+//!  {"name": "paid", "type": "change", "collection": "orders", "kinds": ["enter"], "filter": {"paid": true}, "retries": 5},
 //!  {"type": "http", "path": "/pay"}]
 //! ```
 

@@ -131,7 +131,7 @@ impl Job for Query {
 
     fn collection(&self) -> Option<&str> {
         // Looking at a plan must not create an index.
-        self.op.collection().filter(|_| !matches!(*self.op, Op::Explain(_)))
+        self.op.collection().filter(|_| !matches!(*self.op, Op::Explain(_) | Op::Rehearse(_)))
     }
 
     fn cause(&self) -> String {

@@ -14,7 +14,7 @@ use yunbase_insight::queries::{CostlyQueries, cause_of_write};
 use super::{Attempt, GroupRuntime, WriteRequest, too_late, turn};
 use crate::read_cost::ReadCost;
 use crate::scans::{Job, Profile, Search};
-use crate::{author, conditions, requester};
+use crate::{author, conditions, outcome, requester};
 
 impl GroupRuntime {
     /// Carries out a write: plans it here and proposes it, step by step. `request_id` is what it is remembered by should it be costly
@@ -35,7 +35,7 @@ impl GroupRuntime {
                 Err(error) => return Attempt::Done(Err(error.into())),
             };
         let has_patterns = plan.has_patterns();
-        let planner = if plan.looks_up() {
+        let mut planner = if plan.looks_up() {
             // The plan looks documents up here, so this replica must be as new as a read would demand.
             if let Err(error) = self.group.read_barrier(deadline.into()).await {
                 return self.no_barrier(error);
@@ -54,10 +54,15 @@ impl GroupRuntime {
         } else {
             Planner::Direct(plan)
         };
-        self.take_steps(planner, has_patterns, deadline).await
+        match self.take_steps(&mut planner, has_patterns, deadline).await {
+            Attempt::Done(Err(failure)) if failure.retry == Retry::Never && planner.changed() > 0 => {
+                Attempt::Done(Err(outcome::partial(failure, planner.changed())))
+            }
+            attempt => attempt,
+        }
     }
 
-    async fn take_steps(&self, mut planner: Planner, has_patterns: bool, deadline: Instant) -> Attempt<OpReply> {
+    async fn take_steps(&self, planner: &mut Planner, has_patterns: bool, deadline: Instant) -> Attempt<OpReply> {
         // Once a step was carried out, a later one that did nothing must not read as "nothing happened".
         let mut has_begun = false;
         let refused = |failure: Failure, has_begun: bool| match has_begun {
@@ -67,8 +72,10 @@ impl GroupRuntime {
             _ => Attempt::Done(Err(failure)),
         };
         loop {
-            let step = match &mut planner {
-                Planner::Direct(plan) => plan.next(&self.database, (self.now_ms)(), &|| false).map_err(Failure::from),
+            let step = match planner {
+                Planner::Direct(plan) => {
+                    plan.advance(&self.database, (self.now_ms)(), &|| false).map_err(Failure::from)
+                }
                 // A write that has been applied must not wait for a place, nor fail for lack of one.
                 Planner::Searching(search) if search.with_job(|lookup| lookup.plan.is_done()) => {
                     search.with_job(|lookup| lookup.next(&self.database, &|| false))
@@ -76,8 +83,17 @@ impl GroupRuntime {
                 Planner::Searching(search) => search.run().await,
             };
             let command = match step {
-                Ok(Step::Propose(command)) => command,
-                Ok(Step::Done(reply)) => return Attempt::Done(Ok(reply)),
+                Ok(Some(Step::Propose(command))) => command,
+                Ok(Some(Step::Done(reply))) => return Attempt::Done(Ok(reply)),
+                // Pages of a check can run on this thread, one after the other.
+                Ok(None) if Instant::now() < deadline => {
+                    tokio::task::yield_now().await;
+                    continue;
+                }
+                Ok(None) => return Attempt::Done(Err(unchecked())),
+                Err(_) if Instant::now() >= deadline && planner.is_checking() => {
+                    return Attempt::Done(Err(unchecked()));
+                }
                 // A forwarded write has a deadline for each attempt, and the next attempt resumes it.
                 Err(failure) if Instant::now() >= deadline && (has_begun || planner.has_matched()) => {
                     let reason =
@@ -109,7 +125,7 @@ impl GroupRuntime {
                 Attempt::NotLeader(leader) => return Attempt::NotLeader(leader),
                 Attempt::Unknown(reason) => return Attempt::Unknown(reason),
             };
-            let fed = match &mut planner {
+            let fed = match planner {
                 Planner::Direct(plan) => plan.feed(&reply),
                 Planner::Searching(search) => search.with_job(|lookup| lookup.plan.feed(&reply)),
             };
@@ -123,6 +139,12 @@ impl GroupRuntime {
     }
 }
 
+/// A retry under the same name resumes the check.
+fn unchecked() -> Failure {
+    let message = "nothing was written, because the time ran out while the matching documents were checked; narrow the filter or add an index";
+    Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe)
+}
+
 enum Planner {
     Direct(Box<WritePlan>),
     Searching(Search<Lookup>),
@@ -132,6 +154,18 @@ impl Planner {
     /// Whether this attempt or an earlier one has written a part of the documents.
     fn has_matched(&self) -> bool {
         matches!(self, Self::Searching(search) if search.with_job(|lookup| lookup.plan.has_matched()))
+    }
+
+    fn is_checking(&self) -> bool {
+        matches!(self, Self::Searching(search) if search.with_job(|lookup| lookup.plan.is_checking()))
+    }
+
+    /// How many documents this attempt and earlier ones have changed in steps.
+    fn changed(&self) -> u64 {
+        match self {
+            Self::Searching(search) => search.with_job(|lookup| lookup.plan.changed()),
+            Self::Direct(_) => 0,
+        }
     }
 }
 
@@ -149,9 +183,9 @@ struct Lookup {
 }
 
 impl Lookup {
-    fn next(&mut self, database: &Database, expired: &dyn Fn() -> bool) -> Result<Step, Failure> {
-        let step = self.plan.next(database, (self.now_ms)(), expired)?;
-        if let Step::Done(OpReply::Updated { matched: count, .. } | OpReply::Removed { removed: count }) = &step {
+    fn next(&mut self, database: &Database, expired: &dyn Fn() -> bool) -> Result<Option<Step>, Failure> {
+        let step = self.plan.advance(database, (self.now_ms)(), expired)?;
+        if let Some(Step::Done(OpReply::Updated { matched: count, .. } | OpReply::Removed { removed: count })) = &step {
             self.changed = *count;
         }
         Ok(step)
@@ -159,9 +193,14 @@ impl Lookup {
 }
 
 impl Job for Lookup {
-    type Output = Step;
+    type Output = Option<Step>;
 
-    fn attempt(&mut self, database: &Database, _env: &str, expired: &dyn Fn() -> bool) -> Result<Step, Failure> {
+    fn attempt(
+        &mut self,
+        database: &Database,
+        _env: &str,
+        expired: &dyn Fn() -> bool,
+    ) -> Result<Option<Step>, Failure> {
         let before = self.plan.examined();
         if let Some(from) = self.failed_from {
             self.repeated.keys += before.keys - from.keys;

@@ -45,9 +45,14 @@ fn hash_op(op: &Op, hasher: &mut DefaultHasher, left: &mut usize) {
                 hash_names(stage, hasher, left);
             }
         }
-        Op::Guarded { op, .. } | Op::GuardedJoin { op, .. } | Op::Positioned(op) | Op::Explain(op) => {
+        Op::Guarded { op, .. }
+        | Op::GuardedJoin { op, .. }
+        | Op::Positioned(op)
+        | Op::Explain(op)
+        | Op::WithoutTriggers(op) => {
             hash_op(op, hasher, left);
         }
+        Op::Rehearse(rehearsal) => hash_op(&rehearsal.write, hasher, left),
         _ => {}
     }
 }

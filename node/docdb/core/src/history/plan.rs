@@ -13,7 +13,7 @@ use super::page::{Effort, Start};
 use super::revert::{Case, Conflict, Reason, Resolutions, Selected, filtered};
 use super::trail::Trail;
 use super::undo::{CHECKED_LEVEL, Counts};
-use super::{Author, Kind, Step, list};
+use super::{Author, Step, list};
 use crate::catalog::Collection;
 use crate::error::{Error, Result};
 use crate::filter::{Filter, FilterContext};
@@ -24,6 +24,7 @@ use crate::raw_bson;
 use crate::read::Snapshot;
 use crate::state::load_level;
 use crate::transaction::fingerprint;
+use crate::trigger::{Trigger, runs_for};
 use crate::write::stored_document;
 
 /// Which changes to undo.
@@ -40,16 +41,6 @@ pub enum Selection {
         /// Milliseconds since 1970.
         until_ms: i64,
     },
-}
-
-/// A change trigger of the collection.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Trigger {
-    /// The changes that it runs for.
-    pub kinds: Vec<Kind>,
-    /// What the document must match after the change, or before its removal.
-    #[serde(with = "raw_bson")]
-    pub filter: RawDocumentBuf,
 }
 
 /// An undo.
@@ -326,13 +317,12 @@ impl Planner<'_> {
     fn count(&mut self, current: Option<&RawDocument>, result: Option<&RawDocument>) {
         let kind = Counts::kind_of(current, result);
         self.plan.counts.add(kind);
-        let (Some(kind), Some(document)) = (kind, result.or(current)) else {
+        if kind.is_none() {
             return;
-        };
+        }
         let triggers = self.undo.triggers.iter().zip(&self.triggers);
         for ((trigger, filter), runs) in triggers.zip(&mut self.plan.trigger_runs) {
-            // As in a trigger, a filter that fails counts as a match.
-            let is_run = trigger.kinds.contains(&kind) && filter.matches(document).unwrap_or(true);
+            let is_run = runs_for(&trigger.kinds, (current, result), |document| filter.matches(document).ok());
             *runs += u64::from(is_run);
         }
     }

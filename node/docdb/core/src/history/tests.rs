@@ -8,6 +8,7 @@ use crate::fixture::{COLLECTION, ENV, Fixture, find, find_op, raw};
 use crate::limits::HISTORY_LIFE_MS;
 use crate::manage::Management;
 use crate::op::{IndexOptions, UpdateOp};
+use crate::trigger::{Trigger, TriggerKind};
 use crate::value::decode_value;
 use crate::{Budget, Position, WritePlan};
 
@@ -65,7 +66,7 @@ pub(crate) fn counting(field: &str, undo: Undo) -> Undo {
 
 /// The fixture skips triggers if the undo names one.
 pub(crate) fn skipping(undo: Undo) -> Undo {
-    let trigger = Trigger { kinds: vec![Kind::Update], filter: raw(&doc! { "price": 10, "_id": { "$gt": 0 } }) };
+    let trigger = Trigger { kinds: vec![TriggerKind::Update], filter: raw(&doc! { "price": 10, "_id": { "$gt": 0 } }) };
     Undo { triggers: vec![trigger], ..undo }
 }
 

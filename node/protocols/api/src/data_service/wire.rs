@@ -69,6 +69,22 @@ pub(super) fn decode_op(op: proto::request::Op) -> Result<DecodedOp, Failure> {
     }))
 }
 
+/// Refuses a write whose filter or update is absent. In JSON that is also what `null` and an undefined variable become, and the empty
+/// document that it would stand for matches everything.
+pub(super) fn check_explicit(op: &proto::request::Op) -> Result<(), Failure> {
+    use proto::request::Op as Wire;
+    match op {
+        Wire::Update(proto::Update { filter, .. }) | Wire::Remove(proto::Remove { filter, .. })
+            if filter.is_empty() =>
+        {
+            let message = "`filter` is missing or null; to match all documents, send `{}`";
+            Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never))
+        }
+        Wire::Update(update) if update.update.is_empty() => Err(missing("update")),
+        _ => Ok(()),
+    }
+}
+
 fn create_index(op: proto::CreateIndex) -> Result<Op, Failure> {
     let mut places = (0..).zip(&op.fields).filter(|(_, field)| field.geo);
     let geo = places.next().map(|(at, _)| at);

@@ -11,9 +11,7 @@ use yunbase_auth::grpc::Call;
 use yunbase_base::call::{Failure, malformed};
 use yunbase_base::clock::now_ms;
 use yunbase_base::system_store::{Scope, raw};
-use yunbase_docdb_core::history::{
-    self, Author, Conflict, Counts, Kind, Plan, Resolutions, Reverted, Selection, Trigger, Undo,
-};
+use yunbase_docdb_core::history::{self, Author, Conflict, Counts, Plan, Resolutions, Reverted, Selection, Undo};
 use yunbase_docdb_core::value::decode_value;
 use yunbase_functions::record::{CHANGES, ChangeRecord};
 use yunbase_server_proto as proto;
@@ -90,16 +88,6 @@ fn selection(request: &proto::UndoRequest, until_ms: i64) -> Result<Selection, F
     }
 }
 
-/// A trigger in the form in which the database counts its runs.
-fn counted(record: &ChangeRecord) -> Result<Trigger, Failure> {
-    let kinds = record.trigger.kinds.iter().map(|kind| match kind.as_str() {
-        "insert" => Kind::Insert,
-        "delete" => Kind::Remove,
-        _ => Kind::Update,
-    });
-    Ok(Trigger { kinds: kinds.collect(), filter: record.trigger.query().map_err(invalid)? })
-}
-
 fn runs_triggers(request: &proto::UndoRequest, records: &[ChangeRecord]) -> Result<bool, Failure> {
     match (request.triggers.as_str(), records.first()) {
         ("skip", _) => Ok(false),
@@ -150,7 +138,7 @@ pub(super) async fn run(
         },
         removes_inserted: request.remove_inserted,
         resolutions: Resolutions { counters: request.counters.clone(), overwrites: request.overwrite },
-        triggers: records.iter().map(counted).collect::<Result<_, _>>()?,
+        triggers: records.iter().map(|record| record.trigger.counted().map_err(invalid)).collect::<Result<_, _>>()?,
     };
     let triggers = records.into_iter().map(|record| proto::UndoTrigger {
         function: record.function,

@@ -7,10 +7,12 @@ use yunbase_base::functions::limits::FILTER_BYTES_MAX;
 use yunbase_base::state::ERASURES;
 use yunbase_docdb_core::change_log::{Change, ChangeKind};
 use yunbase_docdb_core::filter::{Filter, FilterContext, within_write_budget};
+use yunbase_docdb_core::trigger::{Trigger, TriggerKind, runs_for};
 
 use crate::record::ChangeTrigger;
 
-/// The kinds of changes, as triggers and events spell them.
+/// The kinds of a trigger that names none.
+#[cfg(test)]
 pub(super) const KINDS: [&str; 3] = ["insert", "update", "delete"];
 
 /// The variable for the time of the change. A filter without it is time-independent.
@@ -43,7 +45,7 @@ fn completes_erasure(change: &Change) -> bool {
 pub(super) struct Matcher {
     env: String,
     collection: String,
-    kinds: Vec<String>,
+    kinds: Vec<TriggerKind>,
     query: RawDocumentBuf,
     /// The query, unless it depends on the time.
     filter: Option<Filter>,
@@ -58,7 +60,7 @@ impl Matcher {
         Ok(Self {
             env: env.to_owned(),
             collection: trigger.collection.clone(),
-            kinds: trigger.kinds.clone(),
+            kinds: trigger.parsed_kinds(),
             query,
             filter: (!names_time).then_some(filter),
         })
@@ -69,25 +71,24 @@ impl Matcher {
         change.collection == self.collection && change.env == self.env && !change.kind.is_of_collection()
     }
 
-    /// Whether `change` matches. The filter applies to the document after the change, or before a deletion. An evaluation error
-    /// counts as a match: an extra call is better than a missed change.
+    /// Whether the trigger runs for `change`.
     pub(super) fn wants(&self, change: &Change) -> bool {
-        let is_kind = match self.collection == ERASURES {
-            true => completes_erasure(change),
-            false => kind(change).is_some_and(|kind| self.kinds.iter().any(|wanted| wanted == kind)),
-        };
-        if !self.is_in_collection(change) || !is_kind {
+        if !self.is_in_collection(change) {
             return false;
         }
-        let Some(document) = change.after.as_ref().or(change.before.as_ref()) else {
-            return false;
+        let kinds: &[TriggerKind] = match self.collection == ERASURES {
+            true if completes_erasure(change) => &[TriggerKind::Insert, TriggerKind::Update],
+            true => &[],
+            false => &self.kinds,
         };
-        let matches =
-            |filter: &Filter, document: &RawDocument| within_write_budget(|| filter.matches(document)).unwrap_or(true);
-        match &self.filter {
-            Some(filter) => matches(filter, document),
-            None => filter(&self.query, change.now_ms).map_or(true, |filter| matches(&filter, document)),
-        }
+        let matches = |document: &RawDocument| {
+            let test = |filter: &Filter| within_write_budget(|| filter.matches(document)).ok();
+            match &self.filter {
+                Some(filter) => test(filter),
+                None => test(&filter(&self.query, change.now_ms).ok()?),
+            }
+        };
+        runs_for(kinds, (change.before.as_deref(), change.after.as_deref()), matches)
     }
 }
 
@@ -95,6 +96,16 @@ impl ChangeTrigger {
     /// The filter as a query.
     pub fn query(&self) -> Result<RawDocumentBuf, String> {
         query(&self.filter)
+    }
+
+    /// The changes that it runs for.
+    pub fn parsed_kinds(&self) -> Vec<TriggerKind> {
+        self.kinds.iter().filter_map(|name| TriggerKind::named(name)).collect()
+    }
+
+    /// The trigger in the form in which the database counts its runs.
+    pub fn counted(&self) -> Result<Trigger, String> {
+        Ok(Trigger { kinds: self.parsed_kinds(), filter: self.query()? })
     }
 }
 
@@ -171,6 +182,24 @@ mod tests {
         assert!(deleted.wants(&change(ChangeKind::Remove, Some(5), None)));
         let elsewhere = Change { env: "f".into(), ..change(ChangeKind::Remove, Some(5), None) };
         assert!(!deleted.wants(&elsewhere));
+    }
+
+    #[test]
+    fn a_trigger_on_enter_runs_only_when_a_document_comes_to_match() {
+        let five = matcher(&["enter"], r#"{"n":{"$gte":5}}"#).unwrap();
+        for (kind, before, after, expected) in [
+            (ChangeKind::Update, Some(1), Some(5), true),
+            (ChangeKind::Replace, Some(1), Some(5), true),
+            (ChangeKind::Insert, None, Some(5), true),
+            (ChangeKind::Update, Some(5), Some(6), false),
+            (ChangeKind::Update, Some(1), Some(2), false),
+            (ChangeKind::Update, Some(5), Some(1), false),
+            (ChangeKind::Remove, Some(5), None, false),
+        ] {
+            assert_eq!(five.wants(&change(kind, before, after)), expected, "{before:?} to {after:?}");
+        }
+        let updated = matcher(&["update"], r#"{"n":{"$gte":5}}"#).unwrap();
+        assert!(updated.wants(&change(ChangeKind::Update, Some(5), Some(6))));
     }
 
     #[test]

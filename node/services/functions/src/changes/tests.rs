@@ -13,6 +13,7 @@ use yunbase_base::testing::ENV;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::op::UpdateOp;
 
+use super::matching::KINDS;
 use super::*;
 use crate::record::{CHANGES, DEAD_LETTERS};
 use crate::trigger_fixture::{Behaviour, Fixture, Functions, Node, Run, move_leadership};
@@ -265,6 +266,9 @@ async fn a_quiet_trigger_hardly_writes() {
 #[test]
 fn a_trigger_that_can_never_run_is_refused() {
     assert_eq!(check(&trigger(&KINDS, r#"{"n":1}"#, 2)), Ok(()));
+    let entering = [trigger(&["enter"], "", 2)];
+    assert_eq!((check(&entering[0]), check_level(&entering, 6)), (Ok(()), Ok(())));
+    assert!(check_level(&entering, 5).is_err());
     let system = ChangeTrigger { collection: "_sys.users".into(), ..trigger(&KINDS, "", 2) };
     for wrong in
         [trigger(&[], "", 2), trigger(&["write"], "", 2), trigger(&KINDS, "{", 2), trigger(&KINDS, "", -1), system]

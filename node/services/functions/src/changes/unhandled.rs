@@ -44,20 +44,23 @@ impl RestoredTrigger {
         document: &RawDocumentBuf,
         is_removed: bool,
     ) -> Option<DeadLetter> {
-        let selects = |kind| {
+        let selects = |kind, before| {
             self.matcher.wants(&Change {
                 kind,
                 env: String::new(),
                 collection: self.record.trigger.collection.clone(),
                 now_ms: at_ms,
-                before: None,
+                before,
                 after: Some(document.clone()),
                 runs_triggers: true,
             })
         };
         let is_selected = match is_removed {
             true => self.record.trigger.kinds.iter().any(|kind| kind == "delete"),
-            false => selects(ChangeKind::Insert) || selects(ChangeKind::Update),
+            false => {
+                // What the document was before is not known, so the change may have been of either kind.
+                selects(ChangeKind::Insert, None) || selects(ChangeKind::Update, Some(document.clone()))
+            }
         };
         let id = Bson::try_from(document.get("_id").ok()??).ok()?;
         let event = json!({

@@ -35,7 +35,7 @@ const KINDS = {
   renameCollection: {
     weight: 2,
     takes: ['env', 'collection', 'to'],
-    when: (model, step) => collectionOf(model, step) && !model.live[step.env].collections[step.to],
+    when: (model, step) => collectionOf(model, step) && !model.live[step.env].collections[step.to] && !model.live[step.env].forms[step.collection],
     run: (system, { env, collection, to }) => system.execute(env, { renameCollection: { collection, to } }),
     apply(model, { env, collection, to }) {
       const { collections } = model.live[env];

@@ -1,0 +1,63 @@
+//! Writes to many documents, which take several commands and so are not atomic.
+//!
+//! The leader checks every match before the first command (`check`), so a write that cannot succeed changes nothing. Other writes
+//! can still make a later command fail. That failure has its own code, and says what was written. `rehearsal` runs the same check
+//! as a read, and `steps` plans the commands.
+
+mod check;
+mod rehearsal;
+mod steps;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use self::check::Checks;
+pub(crate) use self::rehearsal::rehearse;
+pub use self::rehearsal::{Rehearsal, Rehearsed};
+pub(crate) use self::steps::ManyProgress;
+use crate::error::{Error, ErrorCode, ErrorKind};
+use crate::guard::Guard;
+use crate::history::Author;
+use crate::value::decode_value;
+
+/// The feature level from which a partial write is stored as such, and a write can skip triggers.
+pub const LEVEL: u32 = 6;
+
+/// The refusal of a write without triggers below [`LEVEL`].
+pub fn cannot_skip_triggers() -> Error {
+    Error::invalid(format!(
+        "skipping triggers needs feature level {LEVEL}; finalize the upgrade first, or let them run"
+    ))
+}
+
+/// Names the document with the encoded `id` in its error. An end user is not told, because she may not be allowed to read it.
+pub(crate) fn at_document(error: Error, id: &[u8], guard: Option<&Guard>) -> Error {
+    let (Ok((id, _)), None) = (decode_value(id, false), guard) else {
+        return error;
+    };
+    let id: String = id.to_string().chars().take(200).collect();
+    Error { message: format!("cannot change the document with _id {id}: {}", error.message), ..error }
+}
+
+/// The message of a write that fails for `cause` after it has changed `count` documents.
+pub fn partial_message(cause: &str, count: u64, author: Option<&Author>) -> String {
+    match author {
+        Some(author) => {
+            let operation = format!("{:016x}", author.operation);
+            format!(
+                "the write stopped after changing {count} documents; undo operation {operation} before you repeat it, or exclude those documents: {cause}"
+            )
+        }
+        None => format!("the write stopped after changing {count} documents: {cause}"),
+    }
+}
+
+/// The outcome of a write whose step is refused after earlier steps have changed `count` documents.
+pub(crate) fn after_steps(error: Error, count: u64, author: Option<&Author>) -> Error {
+    // These are not the outcome of the write, which this attempt or another continues.
+    let is_passing = matches!(error.code, ErrorCode::Replan | ErrorCode::AccessChanged)
+        || error.kind.as_deref() == Some(&ErrorKind::Superseded);
+    if count == 0 || is_passing {
+        return error;
+    }
+    Error::new(ErrorCode::PartialWrite, partial_message(&error.message, count, author))
+}
