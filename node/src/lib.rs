@@ -5,6 +5,10 @@
 //!
 //! On systems other than Linux, a node runs only for development, as a child of `yunbase dev`.
 
+// Text for a terminal passes a filter.
+#[macro_use(eprintln)]
+extern crate yunbase_cli;
+
 mod command;
 mod config;
 mod console;

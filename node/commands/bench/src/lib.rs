@@ -4,6 +4,10 @@
 //! connections, as the threads of an application do. This crate uses only public protocols. It must never touch existing
 //! data: each run creates its own collection and removes it afterwards.
 
+// Text for a terminal passes a filter.
+#[macro_use(eprintln)]
+extern crate yunbase_cli;
+
 mod files;
 mod invoke;
 mod keys;

@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use clap::Args;
-use console::style;
+use console::Style;
 use serde_json::{Value, json};
 use yunbase_client::proto::doctor_client::DoctorClient;
 use yunbase_client::proto::{DiagnoseRequest, Finding, ListEnvironmentsRequest};
@@ -22,7 +22,7 @@ use crate::hidden_documents;
 use crate::index_advice;
 use crate::language::{Language, Text};
 use crate::management::Management;
-use crate::output::{Format, OutputArgs, Printed, line, plain, print_note, print_warning};
+use crate::output::{Format, OutputArgs, Printed, line, plain, print_note, print_warning, print_with_label};
 use crate::running_app::Report;
 use crate::running_app::project::Project;
 use crate::sharing;
@@ -239,7 +239,7 @@ fn print_about(env: &str, note: &Text, language: Language) {
     let note = note.get(language);
     match language {
         Language::English => print_note(format_args!("environment {env}: {note}")),
-        Language::Chinese => eprintln!("{}环境 {env}：{note}", style("提示：").for_stderr().cyan()),
+        Language::Chinese => print_with_label(&Style::new().cyan(), "提示：", &format!("环境 {env}：{note}")),
     }
 }
 

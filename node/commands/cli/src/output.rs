@@ -1,10 +1,13 @@
 //! Results on standard output: a table for people, JSON for programs.
 
+#[macro_use]
+pub mod filter;
 pub mod shell;
 mod table;
 
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
+use std::sync::LazyLock;
 
 use bson::Document;
 use clap::{Args, ValueEnum};
@@ -14,6 +17,7 @@ use serde_json::{Value, json};
 use crate::ejson;
 use crate::failure::CliError;
 use crate::language::{Language, translated};
+use filter::escaped;
 use table::Content;
 
 /// The flag that every command with a result takes.
@@ -87,7 +91,7 @@ impl OutputArgs {
         match (printed, self.output) {
             (Printed::Value(value), _) => print_value(self.format(), &value, &mut out),
             (Printed::Rows(rows), _) => print_rows(self.format(), &rows, Content::Descriptions, &mut out),
-            (Printed::Text(_, text), None | Some(Format::Table)) => settle(writeln!(out, "{text}")),
+            (Printed::Text(_, text), None | Some(Format::Table)) => settle(write_line(&mut out, &text)),
             (Printed::Text(name, text), Some(format)) => print_value(format, &json!({ name: text }), &mut out),
         }
     }
@@ -108,11 +112,26 @@ impl Display for Printed {
 ///
 /// A reader that has seen enough (`| head -1`) is no failure, so unlike `println!` this does not panic then.
 pub fn line(text: impl Display) {
-    let mut out = io::stdout().lock();
-    if let Err(error) = writeln!(out, "{text}")
-        && error.kind() != io::ErrorKind::BrokenPipe
-    {
-        print_error(format_args!("cannot write to standard output: {error}"));
+    report(write_line(&mut io::stdout().lock(), &text));
+}
+
+/// Prints one line of a result in a style.
+pub(crate) fn styled_line(style: &Style, text: &str) {
+    report(writeln!(io::stdout().lock(), "{}", style.apply_to(escaped(text))));
+}
+
+fn report(written: io::Result<()>) {
+    if let Err(error) = settle(written) {
+        print_error(error);
+    }
+}
+
+/// Writes a line for standard output. A program that reads it from a pipe gets it unchanged.
+fn write_line(out: &mut impl Write, text: &dyn Display) -> io::Result<()> {
+    static IS_TERMINAL: LazyLock<bool> = LazyLock::new(|| io::stdout().is_terminal());
+    match *IS_TERMINAL {
+        true => writeln!(out, "{}", escaped(&text.to_string())),
+        false => writeln!(out, "{text}"),
     }
 }
 
@@ -139,7 +158,12 @@ pub fn print_note(text: impl Display) {
 
 fn print_labelled(style: &Style, [english, chinese]: [&str; 2], text: &dyn Display) {
     let (label, space) = Language::of_markers().pick((english, " "), (chinese, ""));
-    eprintln!("{}{space}{}", style.apply_to(label).for_stderr(), translated(text));
+    print_with_label(style, label, &format!("{space}{}", translated(text)));
+}
+
+/// Prints a label in a style, and then `text`, on standard error.
+pub(crate) fn print_with_label(style: &Style, label: &str, text: &str) {
+    std::eprintln!("{}{}", style.apply_to(label).for_stderr(), escaped(text));
 }
 
 /// Writes documents to `out`.
@@ -150,9 +174,9 @@ pub fn print(format: Format, documents: Vec<Document>, out: &mut impl Write) -> 
 
 fn print_rows(format: Format, values: &[Value], content: Content, out: &mut impl Write) -> Result<(), CliError> {
     let written = match format {
-        Format::Jsonl => values.iter().try_for_each(|value| writeln!(out, "{value}")),
+        Format::Jsonl => values.iter().try_for_each(|value| write_line(out, value)),
         Format::Json => {
-            serde_json::to_string_pretty(values).map_err(io::Error::other).and_then(|text| writeln!(out, "{text}"))
+            serde_json::to_string_pretty(values).map_err(io::Error::other).and_then(|text| write_line(out, &text))
         }
         Format::Table => writeln!(out, "{}", table::rows(values, content)),
     };
@@ -163,9 +187,9 @@ fn print_value(format: Format, value: &Value, out: &mut impl Write) -> Result<()
     let written = match (format, value) {
         (Format::Table, Value::Object(members)) => writeln!(out, "{}", table::members(members)),
         (Format::Json, value) => {
-            serde_json::to_string_pretty(value).map_err(io::Error::other).and_then(|text| writeln!(out, "{text}"))
+            serde_json::to_string_pretty(value).map_err(io::Error::other).and_then(|text| write_line(out, &text))
         }
-        (_, value) => writeln!(out, "{value}"),
+        (_, value) => write_line(out, value),
     };
     settle(written)
 }

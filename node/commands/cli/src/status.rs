@@ -7,7 +7,7 @@ use std::io::{self, IsTerminal};
 use std::time::Duration;
 
 use clap::Args;
-use console::style;
+use console::Style;
 use indicatif::{HumanBytes, HumanDuration};
 use yunbase_client::proto::{AttacksStatus, ChunksStatus, FunctionsStatus, StatusRequest, StatusResponse};
 use yunbase_client::status::is_degraded;
@@ -17,7 +17,7 @@ use self::space::Space;
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
 use crate::management::Management;
-use crate::output::line;
+use crate::output::{line, styled_line};
 use crate::target::TargetArgs;
 
 /// Show cluster status: nodes, groups, leaders, lag and disks.
@@ -236,12 +236,13 @@ fn print_chunks(status: &StatusResponse) {
 fn print_table(status: &StatusResponse) {
     // Scripts read this table from a pipe, so only a terminal gets the shorter forms.
     let is_terminal = io::stdout().is_terminal();
-    let sentence = match (status.healthy, is_degraded(status)) {
-        (true, false) => style(&status.sentence).green(),
-        (true, true) => style(&status.sentence).yellow(),
-        (false, _) => style(&status.sentence).red(),
+    let style = match (status.healthy, is_degraded(status)) {
+        (true, false) => Style::new().green(),
+        (true, true) => Style::new().yellow(),
+        (false, _) => Style::new().red(),
     };
-    line(format_args!("{sentence}\n"));
+    styled_line(&style, &status.sentence);
+    line("");
     line(format_args!("{:<5} {:<22} {:<13} {:>10} {:>10} {:>7}", "NODE", "HTTP", "STATE", "UPTIME", "MEMORY", "LEADS"));
     for node in &status.nodes {
         let state = match (node.reachable, node.leaving) {

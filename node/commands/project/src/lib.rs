@@ -3,6 +3,10 @@
 //! They follow the conventions of `yunbase-cli`, and reach a cluster only through `yunbase-client`. This crate must never
 //! link the server or RocksDB, and never runs a project's code, except `miniprogram-ci` when asked to.
 
+// Text for a terminal passes a filter.
+#[macro_use(eprintln)]
+extern crate yunbase_cli;
+
 pub mod deploy;
 pub mod dev;
 pub mod functions;

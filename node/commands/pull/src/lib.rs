@@ -19,6 +19,10 @@
 
 #![forbid(unsafe_code)]
 
+// Text for a terminal passes a filter.
+#[macro_use(eprintln)]
+extern crate yunbase_cli;
+
 mod copy;
 mod documents;
 mod export;

@@ -101,7 +101,7 @@ fn is_size(name: &str) -> bool {
 
 /// Control characters would break the layout, or act on the terminal.
 fn one_line(text: &str) -> String {
-    text.replace(char::is_control, " ")
+    super::escaped(&text.replace(char::is_control, " ")).into_owned()
 }
 
 #[cfg(test)]
