@@ -38,7 +38,8 @@ test('defaults, `config`, `dir` and placeholders reach the function, and the res
   assert.deepEqual(await yunbase.invoke('plain'), defaults);
   assert.deepEqual(await yunbase.invoke('moved'), defaults);
   assert.deepEqual(await yunbase.invoke('nested'), { ...defaults, ms: 20000, b: yunbase.env });
-  assert.deepEqual(stderr.match(/(?<=unsupported `)\w+/g).sort(), ['aclRule', 'region', 'vpc']);
+  assert.deepEqual(stderr.match(/(?<=unsupported `)\w+/g).sort(), ['region', 'vpc']);
+  assert.match(stderr, /invoke\.plain = false/);
   assert.match(stderr, /`cloud1-abc`.*`aliases`/);
 });
 

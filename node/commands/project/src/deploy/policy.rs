@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use yunbase_base::policy::Preset;
 use yunbase_base::policy::callers::{self, Callers};
+use yunbase_base::policy::{INVOKE_PREFIX, Preset};
 use yunbase_cli::declarations::{setting, warn_of_widened_lists};
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
@@ -161,6 +161,9 @@ fn describe(before: &Policy, after: &Policy, env: &str) -> String {
 fn declared(project: &Project) -> Result<Declared, CliError> {
     let mut declared: Declared = project.file.iter().flat_map(ProjectFile::policy_overrides).collect();
     for function in &project.functions {
+        if let Some(rule) = &function.settings.acl_rule {
+            declared.entry(format!("{INVOKE_PREFIX}{}", function.name)).or_insert_with(|| rule.clone());
+        }
         let name = callers::setting(&function.name);
         if let Some(list) = &function.settings.callers
             && declared.insert(name.clone(), list.clone()).is_some()

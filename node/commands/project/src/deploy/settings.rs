@@ -38,7 +38,7 @@ pub(super) const APPLIED: [&str; 16] = [
     "protocolType",
 ];
 /// Unsupported members that need more than their name to be understood.
-static EXPLANATIONS: [(&str, Text); 7] = [
+static EXPLANATIONS: [(&str, Text); 6] = [
     (
         "app",
         Text::fixed("publish the built site with `yunbase site deploy`", "请用 `yunbase site deploy` 发布构建好的网站"),
@@ -48,13 +48,6 @@ static EXPLANATIONS: [(&str, Text); 7] = [
         Text::fixed(
             "publish the built site with `yunbase site deploy`; `yunbase migrate` copies its routes to yunbase.json",
             "请用 `yunbase site deploy` 发布构建好的网站；`yunbase migrate` 会把其路由复制到 yunbase.json",
-        ),
-    ),
-    (
-        "aclRule",
-        Text::fixed(
-            "every signed-in user can call the function, so check the caller in its code",
-            "所有已登录用户都能调用该云函数，请在代码中检查调用者",
         ),
     ),
     (
@@ -88,8 +81,8 @@ pub(super) struct Settings {
     pub(super) shares: Option<bool>,
     /// Who may call it, as the policy stores that, if the files say so.
     pub(super) callers: Option<String>,
-    /// Whether its `aclRule` admits no user.
-    pub(super) is_closed: bool,
+    /// The invoke rule in its `aclRule`, unless that admits everybody.
+    pub(super) acl_rule: Option<String>,
     pub(super) has_invalid_trigger: bool,
     /// Whether it is an HTTP function, if the files say so.
     is_server: Option<bool>,
@@ -106,7 +99,7 @@ impl Default for Settings {
             installs: true,
             shares: None,
             callers: None,
-            is_closed: false,
+            acl_rule: None,
             has_invalid_trigger: false,
             is_server: None,
             runtime: None,
@@ -124,10 +117,13 @@ impl Settings {
         notes: &mut Vec<String>,
     ) -> Result<(), CliError> {
         let members = Members::of(value, place)?;
-        members.report_others(&[&APPLIED, others].concat(), notes);
+        members.report_others(&[&APPLIED, others, &["aclRule"]].concat(), notes);
         let config = &mut self.config;
         // These come first, because `migrate` chooses invoke rules from them even if another member is invalid.
-        self.is_closed |= value["aclRule"]["invoke"] == false;
+        let rule = &value["aclRule"]["invoke"];
+        if !rule.is_null() {
+            self.acl_rule = Some(plain(rule)).filter(|rule| rule != "true");
+        }
         if members.get("callers").is_some() {
             let stored = callers::stored(members.texts("callers")?.iter().map(String::as_str));
             self.callers = Some(stored.map_err(|expected| {

@@ -96,7 +96,7 @@ impl Function {
 
     /// Whether its `aclRule` admits no user.
     pub fn is_closed(&self) -> bool {
-        self.local.settings.is_closed
+        self.local.settings.acl_rule.as_deref() == Some("false")
     }
 
     /// Whether it has a timer or a change trigger, or an invalid trigger that may be one.
