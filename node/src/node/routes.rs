@@ -191,7 +191,11 @@ fn routes(node: &Replication, services: &Services, monitoring: axum::Router) -> 
         authenticator: authenticator.clone(),
         timeout: node.config.request_timeout,
     };
-    let history = HistoryService { documents: services.documents.clone(), authenticator: authenticator.clone() };
+    let history = HistoryService {
+        documents: services.documents.clone(),
+        map: node.map.clone(),
+        authenticator: authenticator.clone(),
+    };
     let space = SpaceService {
         recorder: node.router.recorder().clone(),
         others: InsightPeers::new(node.identity.node_id, node.map.clone(), node.endpoints.clone()),

@@ -132,20 +132,20 @@ test('deleting a function ends its alert', async () => {
   await retry(async () => assert.doesNotMatch(await cluster.cli('alert', 'firing'), /function_failing/));
 });
 
-test('resuming triggers leaves outside calls off, and the command, doctor and an alert say so', async () => {
+test('resuming triggers leaves outside calls paused, and the command, doctor and an alert say so until the owner chooses', async () => {
   const doctor = async () => (await attempt('doctor', '-o', 'jsonl')).stdout;
-  await cluster.cli('policy', 'set', 'triggers=false', 'outside_calls=false');
+  await cluster.cli('policy', 'set', 'triggers=false', 'outside_calls=paused');
   const { stderr } = await attempt('policy', 'set', 'triggers=true');
   await retry(() => assert.deepEqual(statuses('outside_calls_paused'), ['firing']));
   await until(() => /【告警】环境 prod 的对外调用已暂停\n.*outside_calls=true --env prod/.test(hooks.texts('wecom').join()));
   assert.match(await doctor(), /"outside_calls_paused".*outside_calls=true --env prod/);
-  assert.equal((await json('policy', 'show')).find(({ setting }) => setting === 'outside_calls').value, 'false');
+  assert.equal((await json('policy', 'show')).find(({ setting }) => setting === 'outside_calls').value, 'paused');
 
-  // A rehearsal raises no alert.
-  await cluster.cli('policy', 'set', 'triggers=false');
+  // A staging copy runs its timers without outside calls.
+  await cluster.cli('policy', 'set', 'outside_calls=false');
   await retry(() => assert.deepEqual(statuses('outside_calls_paused'), ['firing', 'resolved']));
-  await cluster.cli('policy', 'set', 'triggers=true', 'outside_calls=true');
   assert.doesNotMatch(await doctor(), /outside_calls/);
+  await cluster.cli('policy', 'set', 'outside_calls=true');
   assert.match(stderr, /outside_calls=true/);
 });
 

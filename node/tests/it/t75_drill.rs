@@ -60,7 +60,7 @@ impl Skipping {
 
     /// The node caches its count of calls. When this returns, the count has grown and includes every call so far.
     async fn write_until_counted(&self, collection: &Collection<Document>) {
-        let request = DescribeHistoryRequest { env: "demo".to_owned(), wants_room: true, positions: Vec::new() };
+        let request = DescribeHistoryRequest { env: "demo".to_owned(), wants_room: true, ..Default::default() };
         let count = || yunbase_repository::Cluster::describe_history(self, request.clone());
         let before = count().await.unwrap().call_bytes;
         while count().await.unwrap().call_bytes < before + CALL_BYTES_MIN {

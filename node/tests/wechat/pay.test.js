@@ -24,6 +24,7 @@ test.before(async () => {
   const fixture = await setUp(harness, []);
   ({ wechat, cli, file, post, signIn } = fixture);
   ({ mchId } = wechat.pay.credentials);
+  wechat.pay.refundIntervalMs = 0;
   ann = await fixture.signIn('o-ann');
   await harness.cliAside('policy', 'set', ...Object.keys(RELAYS).map((relay) => `callers.${relay}=@users,@wechat`));
   await Promise.all([setMerchant(), ...['notices', 'refusals', 'carts'].map((name) => db().createCollection(name))]);
@@ -224,6 +225,19 @@ test('a partial refund that gets status 429 is marked and looked up, and the pay
   assert.deepEqual(refundFeeList, [300]);
   await lookUp(outRefundNo);
   await soon(async () => assertMembers(await cloudPay('queryRefund', { refundId }), { outRefundNo }));
+  await wechat.pay.send(notice);
+  await delivered(outTradeNo);
+});
+
+test('a second refund of an order within a minute is refused, and succeeds later under its number', async (t) => {
+  const [{ outTradeNo, notice }, second] = [await payOrder(), newNumber()];
+  const refund = (outRefundNo, refundFee) => cloudPay('refund', { outTradeNo, outRefundNo, totalFee: 990, refundFee });
+  t.after(() => { wechat.pay.refundIntervalMs = 0; });
+  wechat.pay.refundIntervalMs = 60_000;
+  assertMembers(await refund(newNumber(), 100), { resultCode: 'SUCCESS' });
+  assertMembers(await refund(second, 200), { resultCode: 'FAIL', outcomeUnknown: true });
+  wechat.pay.refundIntervalMs = 0;
+  assertMembers(await refund(second, 200), { resultCode: 'SUCCESS' });
   await wechat.pay.send(notice);
   await delivered(outTradeNo);
 });

@@ -67,6 +67,7 @@ impl From<tonic::Status> for CliError {
             _ if code == Some(ErrorCode::TriggersUndecided) => Exit::Unsafe,
             // What could lock everybody out is unsafe, rather than a conflict.
             _ if FailureKind::from_json(kind_json(&status)) == Some(FailureKind::LastOwner) => Exit::Unsafe,
+            _ if FailureKind::from_json(kind_json(&status)) == Some(FailureKind::SplitsPayments) => Exit::Unsafe,
             Code::FailedPrecondition if status.metadata().get(REASON).is_some_and(is_unsafe) => Exit::Unsafe,
             Code::Unauthenticated | Code::PermissionDenied => Exit::Auth,
             Code::NotFound => Exit::NotFound,

@@ -113,7 +113,7 @@ impl PolicyCommand {
         let is = |name, value| setting(&after, name).is_some_and(|one| one.value == value);
         if names.iter().chain(&request.unset).any(|name| name == TRIGGERS)
             && is(TRIGGERS, "true")
-            && is(OUTSIDE_CALLS, "false")
+            && !is(OUTSIDE_CALLS, "true")
         {
             print_warning(format_args!(
                 "`{OUTSIDE_CALLS}` is off, so payments, refunds and other outside calls fail; if this environment serves customers, run `yunbase policy set {OUTSIDE_CALLS}=true --env {}`",

@@ -13,6 +13,7 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use tonic::Code;
+use yunbase_base::policy::PAUSED;
 use yunbase_base::policy::names::{OUTSIDE_CALLS, TRIGGERS};
 use yunbase_client::auth::Credentials;
 use yunbase_client::proto::{DeleteKeyRequest, PolicyOverride, StartRestoreRequest, UpdatePolicyRequest};
@@ -248,11 +249,14 @@ impl NewCluster {
         self.management.update_policy(request).await.map(drop)
     }
 
-    /// Allows or stops the calls of `env` to WeChat Pay and other outside parties.
+    /// Allows or pauses the calls of `env` to WeChat Pay and other outside parties.
     pub async fn allow_outside_calls(&self, env: &str, is_allowed: bool) -> Result<(), CliError> {
         let request = UpdatePolicyRequest {
             env: env.to_owned(),
-            set: vec![PolicyOverride { name: OUTSIDE_CALLS.to_owned(), value: is_allowed.to_string() }],
+            set: vec![PolicyOverride {
+                name: OUTSIDE_CALLS.to_owned(),
+                value: if is_allowed { "true" } else { PAUSED }.to_owned(),
+            }],
             ..UpdatePolicyRequest::default()
         };
         self.management.update_policy(request).await.map(drop)

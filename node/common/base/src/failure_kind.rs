@@ -72,6 +72,8 @@ pub enum FailureKind {
     WechatLoginCode,
     /// WeChat cannot be reached.
     WechatUnreachable,
+    /// An undo or a restore would take back only a part of what a payment has led to.
+    SplitsPayments,
 }
 
 /// Why a function may not connect.

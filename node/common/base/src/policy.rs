@@ -31,6 +31,9 @@ pub const UNLIMITED: &str = "unlimited";
 /// The value of a URL setting that names no URL.
 pub const NO_URL: &str = "none";
 
+/// The value of `outside_calls` after a paused recovery. It means `false`, but not as the owner's choice.
+pub const PAUSED: &str = "paused";
+
 /// Most overrides of one environment. Every node holds all policies in memory.
 const OVERRIDES_MAX: usize = 512;
 const VALUE_BYTES_MAX: usize = 1024;
@@ -246,6 +249,11 @@ impl Policy {
         self.value(name) == "true"
     }
 
+    /// Whether a recovery has paused the outside calls, and the owner has not set them since.
+    pub fn awaits_outside_calls(&self) -> bool {
+        self.value(names::OUTSIDE_CALLS) == PAUSED
+    }
+
     /// The limit of a quota, if it has one.
     pub fn limit(&self, name: &str) -> Option<u64> {
         self.value(name).parse().ok()
@@ -275,8 +283,11 @@ impl Policy {
         if name == names::COMPATIBILITY {
             return compatibility::level_of(value).map(drop);
         }
-        let value = normalized(kind_of(name)?, value.trim())
-            .map_err(|expected| format!("`{name}` is `{value}`; expected {expected}"))?;
+        let value = match (name, value) {
+            (names::OUTSIDE_CALLS, PAUSED) => value.to_owned(),
+            _ => normalized(kind_of(name)?, value.trim())
+                .map_err(|expected| format!("`{name}` is `{value}`; expected {expected}"))?,
+        };
         if name == names::ANONYMOUS_IDLE_DAYS && value == "0" {
             return Err(format!("`{name}` is `0`; expected at least 1, or {UNLIMITED} to keep all users"));
         }

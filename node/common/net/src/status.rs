@@ -11,6 +11,7 @@ use yunbase_protocol::status::{self, failed};
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.
 pub fn status_of(failure: Failure, request_id: &str) -> Status {
     let class = match failure.known_code() {
+        _ if failure.kind() == Some(&FailureKind::SplitsPayments) => Code::FailedPrecondition,
         Some(ErrorCode::InvalidParam | ErrorCode::DatabaseInvalidOperrator) => Code::InvalidArgument,
         Some(ErrorCode::InvalidEnv | ErrorCode::DatabaseCollectionNotExist | ErrorCode::PathNotFound) => Code::NotFound,
         Some(ErrorCode::ObjectAlreadyExist | ErrorCode::DatabaseCollectionAlreadyExist) => Code::AlreadyExists,

@@ -66,6 +66,7 @@ fn function_call(caller: Caller, source: Source, function: &str) -> FunctionCall
         request_id: "r".to_owned(),
         once: false,
         deadline: Instant::now() + TIMEOUT,
+        cause: None,
     }
 }
 

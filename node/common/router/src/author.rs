@@ -52,7 +52,8 @@ impl Router {
                 // A client can give two calls the same id.
                 let call = format!("{on_behalf} {call} {}", holder.right.until_ms);
                 let author = Author::new(origin("function", &holder.function), call.as_bytes());
-                return Some(Arc::new(Author { on_behalf, ..author }));
+                let operation = holder.cause.map_or(author.operation, |cause| cause.operation(author.operation));
+                return Some(Arc::new(Author { operation, on_behalf, ..author }));
             }
             Caller::Administrator { key_id } => match key_id.strip_prefix("operator:") {
                 Some(name) => origin("operator", name),

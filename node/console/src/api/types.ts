@@ -973,6 +973,12 @@ export interface DescribeHistoryRequest {
   positions?: ChangePositionInput[] | undefined;
   /** Asks for `rooms` and `call_bytes`. */
   wantsRoom?: boolean | undefined;
+  /**
+   * Asks for the `undone_notices` of a restore of this collection to this moment. The call fails if that restore would lose a
+   * payment or credit it twice.
+   */
+  restoredCollection?: string | undefined;
+  restoredAtMs?: number | undefined;
 }
 
 export interface DescribeHistoryResponse {
@@ -993,6 +999,8 @@ export interface DescribeHistoryResponse {
   isBeingRestored: boolean;
   /** Bytes that the nodes have sent in answer to function and database calls. Drills and full backups slow down while it changes. */
   callBytes: number;
+  /** The ids of the payment notices that the restore of `restored_collection` would hold. */
+  undoneNotices: string[];
 }
 
 export interface DescribeScanRequest {
@@ -2724,7 +2732,7 @@ export interface PayStatus {
   failingLookups: number;
   /** Why WeChat Pay cannot send notices to the node that answered, with the remedy; empty if no reason is known. */
   notifyUrlWarning: string;
-  /** Those of the abandoned notices that are held because a restore has undone their delivery. */
+  /** Those of the abandoned notices that are held because a restore or an undo has taken back their writes. */
   undoneNotices: number;
 }
 
@@ -3271,7 +3279,7 @@ export interface RestoreNote {
   /**
    * `damaged_backup`, `other_history`, `other_timeline`, `returning_users`, `old_credentials`, `policy`, `payments`, `rules`,
    * `timers`, `expiry`, `outside_calls`, `unhandled_changes`, `merged`, `replaced_secrets`, `not_backed_up`, `revoked_keys`,
-   * `unread_erasures`, `pending_files`, `open_orders`, `later_refunds`, `repeated_writes` and others. A difference in settings has a
+   * `unread_erasures`, `pending_files`, `open_orders`, `later_refunds` and others. A difference in settings has a
    * sort and `_added`, `_removed` or `_changed`, such as `indexes_removed`.
    */
   kind: string;
@@ -4317,6 +4325,8 @@ export interface UndoResponse {
   reachMs: number;
   /** The end of the selected period. */
   untilMs: number;
+  /** The ids of the payment notices that it holds. Several parts may name the same one. */
+  heldNotices: string[];
 }
 
 export interface UndoTrigger {
@@ -4856,10 +4866,7 @@ export interface Methods {
   'Payments/AcknowledgePayRefusal': { request: PayItemRequest; answer: PayItemResponse };
   /** Returns a page of the notices that were accepted by their function or discarded in the last seven days, ordered by id. */
   'Payments/ListFinishedPayNotices': { request: PayPageRequest; answer: ListFinishedPayNoticesResponse };
-  /**
-   * Delivers a finished notice again, for example after a restore has undone its effect. The id `undone` selects all such notices.
-   * Unlike `Wechat/RetryPayNotice`, it also does so if only one collection was restored.
-   */
+  /** Delivers a finished notice again, for example after a restore has undone its effect. The id `undone` selects all such notices. */
   'Payments/RedeliverPayNotice': { request: PayItemRequest; answer: PayItemResponse };
   /** Returns a page of the orders and refunds whose outcome is not known yet, ordered by id. */
   'Payments/ListPayOrders': { request: PayPageRequest; answer: ListPayOrdersResponse };

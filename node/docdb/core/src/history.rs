@@ -13,11 +13,13 @@
 //! | listing operations and the changes of a document | `list`, `cut` |
 //! | the pages of a walk through all documents | `page` |
 //! | finding what an undo would write, and writing it | `plan`, `trail`, `arrays`, `revert`, `undo` |
+//! | what a payment has led to, and what going back would take from it | `effects`, `reversal` |
 //! | the budget of days and bytes; erasure | `trim`, `erasure` |
 
 mod answer;
 mod arrays;
 mod cut;
+mod effects;
 mod erasure;
 mod layout;
 mod list;
@@ -25,6 +27,7 @@ mod page;
 mod parts;
 mod plan;
 mod record;
+mod reversal;
 mod revert;
 mod splice;
 mod trail;
@@ -45,10 +48,12 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
 pub use self::answer::Answer;
+pub use self::effects::{CAUSES_LEVEL, Cause, Effects, Trace, Write};
 pub use self::erasure::{Erased, Person, Traces};
 pub use self::list::{DocumentChange, DocumentChanges, Operation, Operations, Order, Search};
 pub use self::plan::{Basis, Candidate, Plan, Selection, Undo};
 pub(crate) use self::record::{Recorder, begin, begin_all};
+pub use self::reversal::{Extent, Reversal, ReversedChange, ReversedDocument, word};
 pub use self::revert::{Conflict, Reason, Resolutions};
 pub(crate) use self::trim::{PendingTrim, pending as pending_trims};
 pub use self::undo::{Counts, Reverted};
@@ -142,6 +147,10 @@ pub enum Request {
         /// A trigger is behind if it has not passed a change from before this time.
         before_ms: i64,
     },
+    /// Answered by [`Effects`], which cover the whole environment of the collection. From [`CAUSES_LEVEL`].
+    Effects(Vec<Cause>),
+    /// Answered by a [`Reversal`]. From [`CAUSES_LEVEL`].
+    Reversal(Extent),
 }
 
 /// A write that concerns a collection's history. Variants are only ever appended.
@@ -218,6 +227,8 @@ pub(crate) fn read(snapshot: &Snapshot<'_>, env: &str, name: &str, request: &Req
         Request::Plan { undo, from } => Answer::Plan(plan::page(snapshot, collection, undo, from)?),
         Request::Traces { person, from } => Answer::Traces(erasure::find(snapshot, collection, person, from)?),
         Request::Lags { before_ms } => Answer::Lags(backlog::lags(snapshot, collection, *before_ms)?),
+        Request::Effects(causes) => Answer::Effects(effects::find(snapshot, env, causes)?),
+        Request::Reversal(extent) => Answer::Reversal(reversal::page(snapshot, collection, extent)?),
     };
     Ok(OpReply::History(Box::new(answer)))
 }

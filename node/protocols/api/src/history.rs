@@ -7,6 +7,7 @@ use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::{Authenticator, Call};
 use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, Retry, is_system};
+use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::{Scope, SystemStore};
@@ -26,6 +27,8 @@ const LIMIT_MAX: u32 = 1000;
 pub struct HistoryService {
     /// The documents of all environments.
     pub documents: SystemStore,
+    /// This node's view of the cluster.
+    pub map: SharedMap,
     /// Identifies callers.
     pub authenticator: Authenticator,
 }

@@ -54,6 +54,7 @@ pub(super) async fn answer(
         },
         source: String::new(),
         openapi: Vec::new(),
+        cause: None,
     });
     grant.right.until_ms = grant.right.until_ms.min(now_unix_ms.saturating_add(LIFE_MS));
     let key = keys.issue_to(keys.function_of(id).as_deref(), &grant, None);

@@ -38,7 +38,7 @@ pub enum Kind {
     BackupAhead,
     /// The value is the time of the drill.
     DrillFailed,
-    /// The policy has `triggers` on and `outside_calls` off.
+    /// The policy has `triggers` on and `outside_calls` still paused by a recovery.
     OutsideCallsPaused,
     /// The value is the number of notices.
     NoticesUndelivered,

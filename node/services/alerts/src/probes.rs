@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use yunbase_base::fitness::{Fault, Verdicts};
-use yunbase_base::policy::names::{OUTSIDE_CALLS, TRIGGERS};
+use yunbase_base::policy::names::TRIGGERS;
 
 use crate::condition::{Condition, Kind, Observation};
 use crate::engine::{Alerts, PAUSE_MIN};
@@ -91,14 +91,15 @@ pub(crate) fn probe_jobs(alerts: &Arc<Alerts>) {
     });
 }
 
-/// An environment whose triggers are paused too is a rehearsal or a copy, and not in service.
+/// An environment whose triggers are paused too is a rehearsal, and not in service.
 pub(crate) fn probe_outside_calls(alerts: &Arc<Alerts>) {
     const KIND: Kind = Kind::OutsideCallsPaused;
     let map = alerts.own.map.clone();
     alerts.probe("probe-outside-calls", &[KIND], move || {
         let cluster = map.get();
-        let paused =
-            cluster.environments.keys().filter(|env| map.allows(env, TRIGGERS) && !map.allows(env, OUTSIDE_CALLS));
+        let paused = cluster.environments.keys().filter(|env| {
+            map.allows(env, TRIGGERS) && map.policy(env).is_some_and(|policy| policy.awaits_outside_calls())
+        });
         std::future::ready(paused.map(|env| Condition::of_env(KIND, env, 0)).collect())
     });
 }

@@ -108,7 +108,7 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
         Kind::OutsideCallsPaused => (
             format!("Outside calls of environment {env} are paused"),
             format!(
-                "Its triggers run, but payments, refunds and messages fail because `outside_calls` is off. Unless it is a copy or a rehearsal, run `yunbase policy set outside_calls=true --env {env}`."
+                "Its triggers run, but payments, refunds and messages fail because a recovery has paused `outside_calls`. Run `yunbase policy set outside_calls=true --env {env}`, or set it to `false` for a rehearsal."
             ),
         ),
         Kind::NoticesUndelivered => (
@@ -243,7 +243,7 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
         Kind::OutsideCallsPaused => (
             format!("环境 {env} 的对外调用已暂停"),
             format!(
-                "触发器已在运行，但 `outside_calls` 仍处于关闭状态，支付、退款和消息发送都会失败。如果这不是副本或演练，请运行 `yunbase policy set outside_calls=true --env {env}`。"
+                "触发器已在运行，但灾难恢复暂停了 `outside_calls`，支付、退款和消息发送都会失败。请运行 `yunbase policy set outside_calls=true --env {env}`；如果这是演练，请将它设为 `false`。"
             ),
         ),
         Kind::NoticesUndelivered => (

@@ -2,7 +2,6 @@
 //!
 //! Both first change the restore's record in group 0, so only one of them proceeds.
 
-mod notices;
 mod payments;
 
 use std::time::{Duration, Instant};
@@ -81,13 +80,22 @@ impl LocalCluster {
         // Everything that can be refused is prepared before the documents are replaced.
         let source = (request.source.as_str(), settings.as_ref());
         self.finishing(&open.record, last, source, &mut changes).await.map_err(failed)?;
-        let open = match self.progress(&area).await.map_err(failed)? {
-            Some(steps) if steps == request.steps => Box::pin(self.hold_and_adopt(&area, &open, source)).await?,
+        let (open, seen_until_ms) = match self.progress(&area).await.map_err(failed)? {
+            Some(steps) if steps == request.steps => {
+                // An earlier attempt may have begun to replace the data.
+                if !open.record.is_finishing {
+                    Box::pin(self.check_payments(&area)).await.map_err(failed)?;
+                }
+                Box::pin(self.hold_and_adopt(&area, &open, source)).await?
+            }
             Some(_) => return Err(replaced(env)),
             // An earlier attempt of this call has moved the collections.
-            None => open,
+            None => (open, None),
         };
-        Box::pin(self.hold_concurrent_notices(&open.record, settings.is_some())).await.map_err(failed)?;
+        if !open.record.creates_environment {
+            let (payments, from_ms) = (self.payments(scope(env)), seen_until_ms.unwrap_or(open.record.began_at_ms));
+            Box::pin(payments.hold_concurrent(from_ms)).await.map_err(failed)?;
+        }
         if settings.is_some() && !open.record.creates_environment {
             Box::pin(self.forget_retries(env)).await.map_err(failed)?;
         }
@@ -99,13 +107,13 @@ impl LocalCluster {
         Ok(proto::FinishRestoreResponse {})
     }
 
-    /// Returns the restore's new record, whose removal ends the hold.
+    /// Returns the restore's new record, whose removal ends the hold, and the result of [`Self::hold_payments`].
     async fn hold_and_adopt(
         &self,
         area: &Area,
         open: &Kept<OpenRestore>,
         source: (&str, Option<&Settings>),
-    ) -> Result<Kept<OpenRestore>, Status> {
+    ) -> Result<(Kept<OpenRestore>, Option<i64>), Status> {
         let finishing = OpenRestore { is_finishing: true, ..open.record.clone() };
         let holding = Holding { restore: &finishing, hold: Hold::new(now_ms()) };
         let open = self.replace_record(open, &holding).await?;
@@ -116,8 +124,9 @@ impl LocalCluster {
             let message = format!("the restore did not finish within {seconds} s; run it again");
             Failure::new(ErrorCode::Unavailable, message, Retry::Safe)
         };
-        let Err(error) = adopted.unwrap_or_else(|_| Err(late())) else {
-            return Ok(open);
+        let error = match adopted.unwrap_or_else(|_| Err(late())) {
+            Ok(seen_until_ms) => return Ok((open, seen_until_ms)),
+            Err(error) => error,
         };
         // After any other failure, the area may still be adopted. If this write fails, the hold expires.
         if error.retry == Retry::Never {
@@ -179,9 +188,11 @@ impl LocalCluster {
         changes: &mut Changes,
     ) -> Result<(), Failure> {
         let (env, is_new) = (&open.env, open.creates_environment);
-        let mut finished =
-            FinishedRestore { env: env.clone(), plan: open.plan.clone(), at_ms: now_ms(), secret_key: last.secret_key };
+        let mut finished = FinishedRestore { env: env.clone(), plan: open.plan.clone(), at_ms: now_ms(), ..last };
         if let Some(settings) = settings {
+            if is_new || source != env || !self.is_same_history(env, settings).await {
+                finished.lacks_refunds_before_ms = Some(finished.at_ms);
+            }
             let secrets = SecretBox::of_cluster(self.map.clone());
             finished.secret_key = Some(secrets.stored_key(env, &settings.secret_key)?);
             self.import_settings((source, env), is_new.then_some(finished.at_ms), settings.clone(), changes).await?;
@@ -225,7 +236,7 @@ impl LocalCluster {
     }
 
     /// Without settings, only one collection is restored.
-    async fn adopt(&self, area: &Area, (source, settings): (&str, Option<&Settings>)) -> Result<(), Failure> {
+    async fn adopt(&self, area: &Area, (source, settings): (&str, Option<&Settings>)) -> Result<Option<i64>, Failure> {
         let (store, mut keep) = (self.documents(), Vec::new());
         let unmerged = self.reconciliation(area, source, settings).await?.complete().await?;
         let descends = settings.map(|settings| self.descends_from(&area.env, settings));
@@ -244,8 +255,7 @@ impl LocalCluster {
         if settings.is_some() {
             self.advance_timers(area).await?;
         }
-        Box::pin(self.mark_later_payments(area)).await?;
-        Box::pin(self.hold_listed_notices(area, settings.is_some())).await?;
+        let seen_until_ms = Box::pin(self.hold_payments(area)).await?;
         // The triggers' positions refer to the change log of the past, or of another cluster.
         let position = yunbase_functions::change_log_position(&*self.execute, &area.env, self.deadline());
         let reset = Op::Update {
@@ -262,6 +272,6 @@ impl LocalCluster {
             is_whole: settings.is_some(),
             keep: keep.into_iter().map(str::to_owned).collect(),
         };
-        store.run(&scope(&area.env), adopt.into_op()).await.map(drop)
+        store.run(&scope(&area.env), adopt.into_op()).await.map(|_| seen_until_ms)
     }
 }

@@ -67,7 +67,7 @@ fn find(source: &dyn ChangeSource, env: &str, has_moved: bool, at: Position) -> 
 impl LocalCluster {
     pub(super) async fn describe_history(
         &self,
-        DescribeHistoryRequest { env, positions, wants_room }: DescribeHistoryRequest,
+        DescribeHistoryRequest { env, positions, wants_room, restored_collection, restored_at_ms }: DescribeHistoryRequest,
     ) -> Result<DescribeHistoryResponse, Status> {
         if positions.len() > POSITIONS_MAX {
             let message = format!("the request has {} positions; send at most {POSITIONS_MAX}", positions.len());
@@ -93,6 +93,11 @@ impl LocalCluster {
         }
         if response.origin.is_empty() {
             return Ok(response);
+        }
+        if !restored_collection.is_empty() {
+            let payments = self.payments(scope(&env));
+            let check = payments.check_restore(&restored_collection, restored_at_ms);
+            response.undone_notices = Box::pin(check).await.map_err(failed)?;
         }
         let (_, last) = self.collections(&env).await?;
         let (group, source) = self.source(&env).await?;

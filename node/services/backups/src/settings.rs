@@ -169,7 +169,7 @@ impl LocalCluster {
             policy = policy.with_lists_of(&present);
             match present.allows(OUTSIDE_CALLS) {
                 true => policy.unset(OUTSIDE_CALLS).map_err(invalid)?,
-                false => policy.set(OUTSIDE_CALLS, "false").map_err(invalid)?,
+                false => policy.set(OUTSIDE_CALLS, present.value(OUTSIDE_CALLS)).map_err(invalid)?,
             }
         }
         // The environment gets the merchants and senders of another one. If it had them already, its owner has chosen.

@@ -73,6 +73,7 @@ impl Host for VersionHost {
             },
             source: "wx_http".to_owned(),
             openapi: self.openapi.to_vec(),
+            cause: None,
         };
         let mut variables = BTreeMap::from([("SCF_FUNCTIONNAME", self.function.clone())]);
         // A node that has found the function has loaded the cluster's key.

@@ -117,6 +117,7 @@ impl Identities {
             right,
             source: self.first_source(call, user),
             openapi: self.permissions.of(&runnable.version.digest).await.to_vec(),
+            cause: call.cause,
         };
         let text = match call.event.trim_ascii() {
             b"" => b"{}",
@@ -182,6 +183,7 @@ impl Identities {
             right: Right { env: call.env.clone(), user: None, ..grant.right },
             source: UNKNOWN_SOURCE.to_owned(),
             openapi: grant.openapi.clone(),
+            cause: grant.cause,
         };
         let key = self.keys.issue_to(Some(function), &without_caller, Some(id))?;
         identity.insert(KEY_WITHOUT_CALLER, [key.id, key.secret].join("."));
@@ -393,6 +395,7 @@ mod tests {
             request_id: "r1".into(),
             once: false,
             deadline: Instant::now(),
+            cause: None,
         }
     }
 
@@ -487,7 +490,7 @@ mod tests {
         let identities = Identities::new(keys.clone(), Permissions::new("".into()), None, clock);
         let function = |source: &str| {
             let right = Right { env: "demo".into(), until_ms: 0, depth: 1, user: None };
-            let grant = Grant { right, source: source.into(), openapi: Vec::new() };
+            let grant = Grant { right, source: source.into(), openapi: Vec::new(), cause: None };
             Caller::Administrator { key_id: keys.issue_grant(&grant).unwrap().id }
         };
         let ann = || Caller::User(user(LoginType::Wechat).into());

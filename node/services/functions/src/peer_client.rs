@@ -17,6 +17,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::call::{FunctionAnswer, FunctionCall, Source};
 use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
+use yunbase_docdb_core::history::Cause;
 use yunbase_net::lanes;
 use yunbase_net::peer_proto::functions_client::FunctionsClient;
 use yunbase_net::peer_proto::functions_server::Functions;
@@ -70,6 +71,7 @@ pub(crate) struct Context {
     /// The fence of `attempt` on the node that forwards the call.
     #[serde(skip)]
     fence: Option<Arc<CallFence>>,
+    cause: Option<Cause>,
 }
 
 impl Context {
@@ -78,7 +80,7 @@ impl Context {
             Caller::Administrator { key_id } if call.depth > 0 => Some(key_id.clone()),
             _ => None,
         };
-        Self { attempt, sender, key_id, fence: None }
+        Self { attempt, sender, key_id, fence: None, cause: call.cause }
     }
 
     /// Has `fence` learn whether the call was interrupted on the other node.
@@ -369,6 +371,7 @@ fn forwarded(request: Request<RunFunctionRequest>) -> Result<(FunctionCall, Cont
     let context = context.and_then(|value| serde_json::from_slice::<Context>(&value.to_bytes().ok()?).ok());
     let mut context = context.unwrap_or_default();
     let mut call = call_of(request.into_inner())?;
+    call.cause = context.cause;
     if let Some(key_id) = context.key_id.take() {
         call.caller = Caller::Administrator { key_id };
     }
@@ -420,6 +423,7 @@ fn call_of(request: RunFunctionRequest) -> Result<FunctionCall, String> {
         request_id: request.request_id,
         once: false,
         deadline: Instant::now() + Duration::from_millis(request.remaining_ms.min(MS_MAX)),
+        cause: None,
     })
 }
 

@@ -363,6 +363,7 @@ impl Functions for FunctionService {
             request_id: request_id.clone(),
             once: !args.request_id.is_empty(),
             deadline: Instant::now() + Duration::from_secs(u64::from(TIMEOUT_S_MAX) + 30),
+            cause: None,
         });
         let answer = outcome
             .await

@@ -93,7 +93,7 @@ impl Retrying {
         let request = DescribeHistoryRequest {
             env: env.to_owned(),
             positions: positions.iter().copied().map(wire).collect(),
-            wants_room: false,
+            ..DescribeHistoryRequest::default()
         };
         let live = self.describe_history(request).await?;
         if live.level < REQUIRED_LEVEL {

@@ -3,6 +3,8 @@
 use tonic::metadata::MetadataValue;
 use tonic::{Code, Status};
 use yunbase_base::call::{REASON, REASON_UNSAFE};
+use yunbase_base::failure_kind::FailureKind;
+use yunbase_protocol::status::kind_json;
 
 /// The result of a backup operation.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -53,6 +55,11 @@ impl Error {
     /// Whether the cluster answered with `code`.
     pub fn has_code(&self, code: Code) -> bool {
         matches!(self, Self::Cluster(status) if status.code() == code)
+    }
+
+    /// Whether the cluster has refused to take back a part of a payment.
+    pub(crate) fn splits_payments(&self) -> bool {
+        matches!(self, Self::Cluster(status) if FailureKind::from_json(kind_json(status)) == Some(FailureKind::SplitsPayments))
     }
 
     /// The description of a damaged object. Any other error is returned as it is.

@@ -54,8 +54,8 @@ mod timeline;
 mod verify;
 
 pub use self::restore::{
-    ERASURE_PREFIX, ERASURES_LOADED, GAVE_UP_OPENID, KEPT_BY, ORDERS, OTHER_HISTORY, REFUNDS, Returning,
-    UNHANDLED_FIELD, UNHANDLED_PREFIX, Unhandled, records_of_ban, trigger_position, with_secrets_of,
+    ERASURE_PREFIX, ERASURES_LOADED, GAVE_UP_OPENID, KEPT_BY, OTHER_HISTORY, Returning, UNHANDLED_FIELD,
+    UNHANDLED_PREFIX, Unhandled, records_of_ban, trigger_position, with_secrets_of,
 };
 pub use self::restore::{Everything, Restore, restored_policy};
 pub use archive::Archive;

@@ -55,7 +55,6 @@ use self::load::Loader;
 use self::losses::Losses;
 use self::notes::{USERS, Users, documents_of};
 use self::payments::Payments;
-pub use self::payments::{ORDERS, REFUNDS};
 pub use self::policy::restored_policy;
 pub use self::revocations::GAVE_UP_OPENID;
 pub use self::secrets::with_secrets_of;
@@ -101,6 +100,8 @@ pub struct Restore {
     /// If only one collection is restored: the number of the collection of users. They are loaded into the marker, which is
     /// never adopted, so that the node can tell whose the documents were.
     owners: Option<usize>,
+    /// The collection, if only one is restored.
+    only: Option<String>,
     /// Empty if only one collection is restored.
     settings: Bytes,
     /// The erasures of users that the repository has from after the moment.
@@ -225,6 +226,7 @@ impl Restore {
             blocks,
             collections,
             owners,
+            only: (!only.is_empty()).then(|| only.clone()),
             settings,
             erasures: Erasures::new(),
             payments: Payments::new(),
@@ -257,8 +259,8 @@ impl Restore {
                 Ok((steps, problems)) => self.finish(steps).await.map(|()| problems),
                 Err(error) => Err(error),
             };
-            // Keeping the area for a later attempt would leave the disk nearly full.
-            if matches!(&outcome, Err(error) if error.has_code(Code::ResourceExhausted)) {
+            // Keeping the area for a later attempt would leave the disk nearly full, and a refused restore would be refused again.
+            if matches!(&outcome, Err(error) if error.has_code(Code::ResourceExhausted) || error.splits_payments()) {
                 // If this fails, `doctor` reports the unfinished restore.
                 drop(self.cancel().await);
             }
@@ -314,7 +316,8 @@ impl Restore {
 
     /// Gives the node what it cannot find in the restored documents.
     async fn write_marker(&self) -> Result<()> {
-        let mut documents = vec![doc! { "_id": ERASURES_LOADED, "at_ms": self.plan.at_ms }];
+        let mut documents =
+            vec![doc! { "_id": ERASURES_LOADED, "at_ms": self.plan.at_ms, "collection": self.only.as_deref() }];
         if self.notes.iter().any(|note| note.kind == OTHER_HISTORY) {
             documents.push(doc! { "_id": OTHER_HISTORY });
         }

@@ -138,6 +138,7 @@ impl Senders {
             request_id: scope.request_id.clone(),
             once: false,
             deadline: Instant::now() + SEND_TIMEOUT,
+            cause: None,
         };
         self.functions.call(call).await.map(drop).map_err(|failure| failure.to_string())
     }

@@ -42,7 +42,7 @@ pub fn hasten_lookups(wechat: Arc<Wechat>, env: String) -> BoxFuture<'static, ()
     })
 }
 
-/// Whether timers must wait, because a restore has undone payments that have not been delivered again or discarded.
+/// Whether timers must wait, because a restore or an undo has taken back payments that have not been delivered again or discarded.
 pub fn holds_timers(wechat: Arc<Wechat>, env: String) -> BoxFuture<'static, bool> {
     Box::pin(async move {
         // The notices that were accepted during a restore are held only at its end.

@@ -9,6 +9,7 @@
 //! | `apps`, `tokens`, `transport`, `verdict` | Mini Programs, their access tokens, HTTP requests to WeChat |
 //! | `openapi`, `open_data`, `wire` | server APIs, cloud IDs, the SDK's protobuf messages |
 //! | `pay`, `records`, `store` | orders, refunds, their lookups, bills, and notices from their arrival to their delivery |
+//! | `going_back` | what an undo, a restore or a recovery does to payments and refunds |
 //! | `push` | messages that WeChat pushes; they are delivered as notices |
 //! | `server_api` | tokens for back ends that call a node in place of WeChat; phone numbers for sign-in |
 //! | `service` | the gRPC services |
@@ -18,6 +19,7 @@
 mod apps;
 mod backlog;
 mod error;
+mod going_back;
 mod open_data;
 mod openapi;
 mod pay;
@@ -50,6 +52,7 @@ use yunbase_insight::Recorder;
 
 pub use self::backlog::{await_backlog, hasten_lookups, holds_timers};
 pub use self::error::{Error, Result};
+pub use self::going_back::{GoingBack, UndoneMoney};
 use self::pay::batches::Batches;
 use self::pay::bills::DOWNLOADS_MAX;
 pub use self::pay::job::deliver_notices;

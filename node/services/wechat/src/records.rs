@@ -28,9 +28,9 @@ pub(crate) const PUSH_ID_PREFIX: &str = "push/";
 /// An order can be paid for days, and a refund that needs the merchant's attention can take weeks.
 const ORDER_LIFE: Duration = Duration::from_secs(90 * 86_400);
 /// How long a finished notice is kept to recognize repetitions, which WeChat Pay sends for a day.
-const FINISHED_NOTICE_LIFE: Duration = Duration::from_secs(7 * 86_400);
+pub(crate) const FINISHED_NOTICE_LIFE: Duration = Duration::from_secs(7 * 86_400);
 /// An order can be refunded for a year.
-const REFUND_LIFE: Duration = Duration::from_secs(400 * 86_400);
+pub(crate) const REFUND_LIFE: Duration = Duration::from_secs(400 * 86_400);
 /// Covers a monthly reconciliation.
 const REFUSAL_LIFE: Duration = Duration::from_secs(45 * 86_400);
 
@@ -83,12 +83,14 @@ pub(crate) struct Order {
     /// The function that receives the notice.
     pub(crate) function: String,
     pub(crate) placed_at: bson::DateTime,
+    /// When it was first placed. Releases up to 0.6.0 did not store it.
+    pub(crate) first_placed_ms: Option<i64>,
     /// The states for which a notice has been stored.
     #[serde(default)]
     pub(crate) reported: Vec<String>,
     /// The openid of the user who has paid.
     pub(crate) payer: Option<String>,
-    /// Set by a restore to a moment before the order was placed, until the app places it again.
+    /// Set by a restore or an undo that may have removed the order from the app, until the app places it again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) may_be_lost: bool,
 }
@@ -150,10 +152,13 @@ pub(crate) struct RefundNumbers {
     pub(crate) requested_at: bson::DateTime,
     /// The refunded amount. Releases up to 0.4.0 did not store it.
     pub(crate) fen: Option<i64>,
-    /// The time of the last request, until the app has learned the outcome. Releases up to 0.4.0 ignore it. A restore to an
+    /// The time of the last request, until the app has learned the outcome. Releases up to 0.4.0 ignore it. Going back to an
     /// earlier moment sets it to [`ABANDONED_MS`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unanswered_at_ms: Option<i64>,
+    /// The record of the call that got the outcome, until another call has asked for it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) run: Option<String>,
 }
 
 impl RefundNumbers {
@@ -178,6 +183,7 @@ impl RefundNumbers {
             requested_at: bson::DateTime::from_millis(now_ms),
             fen: Some(refund["amount"]["refund"].as_i64().unwrap_or(key.fen)),
             unanswered_at_ms: None,
+            run: None,
         }
     }
 }
@@ -233,12 +239,18 @@ pub(crate) struct Notice {
     /// The function's answer to a pushed message, as JSON. Repetitions of the message get it too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) answer: Option<String>,
-    /// The `finished_at` of a delivery that a restore has undone, until the notice is finished again.
+    /// The `finished_at` of a delivery that a restore or an undo has taken back, until the notice is finished again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) undone_finish: Option<bson::DateTime>,
-    /// The restores that have ended while it was due. An attempt counts only if this has not changed.
+    /// How often its running attempt has been voided. An attempt counts only if this has not changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) restores: Option<i64>,
+    /// Whether the next attempt must first make sure that no write of an earlier one remains.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) may_have_writes: bool,
+    /// Its writes that remain were all made from this time on, and have their cause in the history.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) traced_from_ms: Option<i64>,
 }
 
 impl Notice {

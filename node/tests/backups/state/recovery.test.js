@@ -207,7 +207,7 @@ describe('a cluster of three', () => {
     await findings(site, ['recovery_file_missing', 'backup_paused']);
     assert.equal(await clusters(), 1);
     const outsideCalls = async () => (await site.rows('policy', 'show')).find(({ setting }) => setting === 'outside_calls').value;
-    assert.equal(await outsideCalls(), 'false');
+    assert.equal(await outsideCalls(), 'paused');
     for (const command of commandsOf(PAGES[0], 3)) await site.cli(...command.split(' ').slice(1));
     assert.deepEqual([await triggers(site, 'prod'), await outsideCalls()], ['true', 'true']);
     await until(async () => (await clusters()) === 2);

@@ -30,7 +30,7 @@ async function restore(...words) {
 }
 
 /** Checks that exactly these payments are held and missing from the data, and delivers them. `later` were also ordered after the moment. */
-async function deliverUndone(numbers, later = numbers, ...flags) {
+async function deliverUndone(numbers, later = numbers) {
   const { site } = shop;
   const held = async () => (await shop.rpc('Wechat/ListPayNotices', { env: site.env })).notices.map(({ outTradeNo }) => outTradeNo);
   const paid = async () => (await read(shop, 'payments')).map(({ _id }) => _id).filter((id) => numbers.includes(id));
@@ -38,7 +38,7 @@ async function deliverUndone(numbers, later = numbers, ...flags) {
   const status = await site.value('wechat', 'pay', 'status');
   assert.deepEqual([status.undone_notices, status.abandoned_notices], [numbers.length, numbers.length]);
   assert.deepEqual(await site.findings(/pay_und/), ['pay_undone']);
-  await site.refuses(['wechat', 'notices', '--retry', 'undone', ...flags], 0, new RegExp(`or refund it: ${later.join(', ')}\n`));
+  await site.refuses(['wechat', 'notices', '--retry', 'undone'], 0, new RegExp(`or refund it: ${later.join(', ')}\n`));
   await retry(async () => assert.deepEqual([await held(), await paid()], [[], numbers]));
 }
 
@@ -136,7 +136,7 @@ test('a restore in place', async () => {
     if (['_sys.removed_users', '_sys.pay_notices'].includes(row.name)) return undefined;
     if (row.restore === 'RollBack') return past;
     if (row.name === '_sys.pay_orders') return present.map((one) => (/^payment\/.*\/(paid-2|open-second)$/.test(one._id) ? { ...one, may_be_lost: true } : one));
-    if (row.name === '_sys.pay_refunds') return present.map((one) => (one.out_trade_no === 'paid-2' ? { ...one, unanswered_at_ms: Date.UTC(9999, 0) } : one));
+    if (row.name === '_sys.pay_refunds') return present.map((one) => (one.stored_by_ms > Date.parse(at) ? { ...one, unanswered_at_ms: Date.UTC(9999, 0) } : one));
     if (row.restore === 'Revocable') return present.filter(({ uid }) => !unknown.includes(uid));
     if (row.restore !== 'Custom') return present;
     return custom(row, {
@@ -162,8 +162,7 @@ test('the restore of one collection holds the later payments', async () => {
   for (const number of later) await shop.pay(await shop.order(clients.customer.session, number));
   await settled();
   assert.match(await restore(...repo, '--collection', 'payments'), /notices \(3\) are held[^]*or refund them: \S+undone-2, \S+undone-3\n/);
-  await shop.site.refuses(['wechat', 'notices', '--retry', 'undone'], 6, /only one collection was restored/);
-  await deliverUndone(['undone-1', ...later], later, '--yes');
+  await deliverUndone(['undone-1', ...later], later);
 });
 
 test("a user's deletion", async () => {

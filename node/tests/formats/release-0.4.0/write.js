@@ -96,6 +96,7 @@ async function writePayments() {
   assert.equal(await pay.send(held), 204);
   await retry(async () => assert.match((await pending())[0].lastError, /^held/));
 
+  pay.refundIntervalMs = 0;
   await refund('settled-order', 'late-refund', 'cashier');
   return [await paid('late-order'), pay.completeRefund('late-refund')];
 }

@@ -55,6 +55,8 @@ class Pay {
   loseResponses = false;
   /** Makes requests for refunds take effect and then fail with status 429. */
   limitRefunds = false;
+  /** The time that WeChat Pay wants between two refunds of one order. 0 turns the limit off. */
+  refundIntervalMs = 60_000;
 
   /**
    * @param {string} mchId
@@ -277,7 +279,8 @@ class Pay {
     if (this.#refunds.has(out_refund_no)) return [200, this.#refunds.get(out_refund_no).refund];
     const refunded = (order.refunded ?? 0) + amount.refund;
     if (amount.total !== order.amount.total || refunded > amount.total) return error(400, 'INVALID_REQUEST', 'the amount does not fit the order');
-    Object.assign(order, { refunded, state: 'REFUND' });
+    if (Date.now() - (order.refundedAtMs ?? 0) < this.refundIntervalMs) return error(429, 'FREQUENCY_LIMITED', 'the order has just had a refund');
+    Object.assign(order, { refunded, refundedAtMs: Date.now(), state: 'REFUND' });
     const refund = {
       refund_id: `50${crypto.randomInt(2 ** 47)}`, out_refund_no, transaction_id: order.transactionId, out_trade_no: order.out_trade_no,
       channel: 'ORIGINAL', status: 'PROCESSING', amount: { ...amount, payer_total: amount.total, payer_refund: amount.refund },

@@ -1,5 +1,7 @@
 //! `yunbase db undo`: previews the reversal of some changes, asks, and carries it out.
 
+use std::collections::BTreeSet;
+
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 use tonic::{Code, Status};
@@ -95,6 +97,7 @@ struct Total {
     /// Has the first of the conflicts.
     sum: UndoResponse,
     conflicts: u64,
+    held_notices: BTreeSet<String>,
 }
 
 impl Total {
@@ -116,6 +119,7 @@ impl Total {
             }
         }
         sum.other_collections.extend(part.other_collections);
+        self.held_notices.extend(part.held_notices);
         (sum.operation, sum.reach_ms, sum.until_ms) = (part.operation, part.reach_ms, part.until_ms);
     }
 
@@ -138,6 +142,9 @@ impl Total {
             "reverted": sum.reverted, "restored": sum.restored, "removed": sum.removed,
             "unchanged": sum.unchanged, "kept": sum.kept, "conflicts": self.conflicts,
         });
+        if !self.held_notices.is_empty() {
+            value["held_notices"] = self.held_notices.len().into();
+        }
         if is_preview {
             value["dry_run"] = true.into();
             let triggers = sum.triggers.iter();
@@ -302,9 +309,12 @@ impl UndoArgs {
             let message = "no change matches the selection; see `yunbase db history`";
             return Err(CliError::new(Exit::NotFound, message));
         }
-        print_note(
-            "an undo takes back no payment, refund or message; if it reverts the record of one, the app may repeat it",
-        );
+        if !preview.held_notices.is_empty() {
+            let count = preview.held_notices.len();
+            print_note(format_args!(
+                "{count} payment notices lose their writes or missed their orders, and will be held"
+            ));
+        }
         if dry_run {
             return preview.print(output, true);
         }
@@ -331,6 +341,12 @@ impl UndoArgs {
             UndoRequest { until_ms: preview.sum.until_ms, triggers: triggers.to_owned(), dry_run: false, ..request };
         let done = pass(target, request, Some(preview.documents())).await?;
         done.print(output, false)?;
+        if !done.held_notices.is_empty() {
+            print_note(format_args!(
+                "timers wait until you deliver the held payment notices again: yunbase wechat notices --retry undone --env {}",
+                target.env
+            ));
+        }
         if done.conflicts == 0 {
             return Ok(());
         }

@@ -110,6 +110,9 @@ pub struct FinishedRestore {
     pub at_ms: i64,
     /// The key that the environment's secrets are encrypted with, itself encrypted; `None` for the cluster's own.
     pub secret_key: Option<String>,
+    /// When it last got the records of payments from a backup, which lacks the refunds made elsewhere since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lacks_refunds_before_ms: Option<i64>,
 }
 
 /// This node's view of those records.
@@ -125,6 +128,8 @@ pub struct Lifecycle {
     pub(crate) level: Option<u32>,
     /// How often the cluster has been recovered from a lost quorum.
     pub recoveries: usize,
+    /// When that last happened.
+    pub recovered_at_ms: Option<i64>,
     /// Added groups and moves.
     pub layout: Layout,
     /// The environments that existed when this was read.

@@ -176,6 +176,7 @@ fn parse(documents: &MapDocuments) -> Result<Loaded, String> {
         restored: by_name::<FinishedRestore>(records(all(RESTORED)?)?, |one| &one.env),
         level: level.map(|record| record.level),
         recoveries: all(RECOVERIES)?.len(),
+        recovered_at_ms: all(RECOVERIES)?.iter().filter_map(|one| one.get_i64("at_ms").ok()).max(),
         active: map.environments.clone(),
     };
     Ok(Loaded {

@@ -7,9 +7,10 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
+use yunbase_docdb_core::history::Cause;
 use yunbase_load::{Bottleneck, Forecast};
 
-use super::keys::FunctionKeys;
+use super::keys::{FunctionKeys, KeyHolder};
 use super::paths::Paths;
 use crate::call::{Caller, Failure};
 
@@ -78,6 +79,8 @@ pub struct FunctionCall {
     pub once: bool,
     /// When the caller stops waiting.
     pub deadline: Instant,
+    /// The notice or the change that began the chain of calls. The history files the call's writes under it.
+    pub cause: Option<Cause>,
 }
 
 /// What a function answered.
@@ -175,15 +178,16 @@ pub struct FunctionBackend {
 impl FunctionBackend {
     /// What a function calls runs for the user that the function runs for, and counts as one step deeper.
     pub fn on_behalf(&self, call: FunctionCall) -> FunctionCall {
-        let right = match &call.caller {
-            Caller::Administrator { key_id } => self.keys.right_of(key_id),
+        let holder = match &call.caller {
+            Caller::Administrator { key_id } => self.keys.holder_of(key_id),
             Caller::User(_) | Caller::System => None,
         };
-        let Some(right) = right else {
+        let Some(KeyHolder { right, cause, .. }) = holder else {
             return call;
         };
         FunctionCall {
             depth: right.depth,
+            cause,
             caller: right.user.map_or(call.caller, |user| Caller::User(std::sync::Arc::new(user))),
             ..call
         }

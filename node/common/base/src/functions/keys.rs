@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use yunbase_docdb_core::history::Cause;
 
 use crate::call::{EndUser, KeyDirectory as _, SecretKey};
 use crate::cluster::map::SharedMap;
@@ -56,6 +57,9 @@ pub struct Grant {
     /// The methods of `cloud.openapi` that the function may call.
     #[serde(rename = "o", default, skip_serializing_if = "Vec::is_empty")]
     pub openapi: Vec<String>,
+    /// The notice or the change that the call's writes go back to.
+    #[serde(rename = "k", default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Cause>,
 }
 
 /// The payload of a key, which a later environment of the same name does not accept.
@@ -90,6 +94,8 @@ pub struct KeyHolder {
     pub function: String,
     /// When the call arrived.
     pub issued_at_ms: Option<i64>,
+    /// As in [`Grant`].
+    pub cause: Option<Cause>,
 }
 
 /// A key as a function gets it.
@@ -143,7 +149,7 @@ impl FunctionKeys {
 
     /// A key with this right; `None` until the node knows its cluster.
     pub fn issue(&self, right: &Right) -> Option<IssuedKey> {
-        self.issue_grant(&Grant { right: right.clone(), source: String::new(), openapi: Vec::new() })
+        self.issue_grant(&Grant { right: right.clone(), source: String::new(), openapi: Vec::new(), cause: None })
     }
 
     /// A key with this grant; `None` until the node knows its cluster.
@@ -225,6 +231,7 @@ impl FunctionKeys {
             call_id: payload.call_id.clone(),
             function: payload.function.clone().unwrap_or_default(),
             issued_at_ms: payload.issued_at_ms,
+            cause: payload.content.cause,
         })
     }
 
@@ -294,8 +301,12 @@ mod tests {
     #[test]
     fn a_key_in_use_says_the_same_as_when_it_is_verified() {
         let keys = FunctionKeys::fixed([1; 32]);
-        let grant =
-            Grant { right: right("ann"), source: "wx_client".into(), openapi: vec!["subscribeMessage.send".into()] };
+        let grant = Grant {
+            right: right("ann"),
+            source: "wx_client".into(),
+            openapi: vec!["subscribeMessage.send".into()],
+            cause: Some(Cause::of_notice("n")),
+        };
         let (issued, in_use) = keys.issue_in_use("pay", grant.clone(), "call-1").unwrap();
         let said = || {
             let (id, found) = (&*issued.id, keys.find(&issued.id).unwrap());

@@ -50,7 +50,7 @@ function Content({ env, policy }: { env: string; policy: Policy }) {
     );
   const names = policy.settings.map(({ name }) => name);
   const linked = CALLERS_PREFIX + view.callers;
-  const isCutOff = settingOf(policy, 'triggers')?.value === 'true' && settingOf(policy, 'outside_calls')?.value === 'false';
+  const isCutOff = settingOf(policy, 'triggers')?.value === 'true' && settingOf(policy, 'outside_calls')?.value !== 'true';
   return (
     <>
       {refusal && <Note>{refusal}</Note>}

@@ -7,23 +7,20 @@ import { notify } from '@/app/notify';
 import { Toolbar } from '@/app/Page';
 import { Button } from '@/ui/Button';
 import { FormDialog } from '@/ui/FormDialog';
-import { Checkbox } from '@/ui/fields';
 import { Text } from '@/ui/Text';
 
 const METHODS = {
   retry: 'Wechat/RetryPayNotice',
-  repeat: 'Payments/RedeliverPayNotice',
   discard: 'Wechat/DiscardPayNotice',
 } as const;
 type Action = keyof typeof METHODS;
 
-/** Delivers or discards all notices that are held because of a restore. */
+/** Delivers or discards all notices that are held because of a restore or an undo. */
 export function UndoneNotices({ env }: { env: string }) {
   const { t } = useTranslation('wechat');
   const refusal = useAccess().whyNot('data.write');
   const { data: status } = useCall('Payments/GetPayStatus', { env });
-  const [chosen, setChosen] = useState<Exclude<Action, 'repeat'>>();
-  const [mayRepeat, setMayRepeat] = useState(false);
+  const [chosen, setChosen] = useState<Action>();
   const change = useChange((action: Action) => call(METHODS[action], { env, id: 'undone' }), {
     refreshes: ['Wechat/ListPayNotices', 'Payments/GetPayStatus'],
     onDone: () => notify(t(chosen === 'discard' ? 'notices.discarded' : 'notices.scheduled')),
@@ -45,19 +42,11 @@ export function UndoneNotices({ env }: { env: string }) {
           title={t('status.undoneNotices', { count: status.undoneNotices })}
           action={t(`undone.${chosen}`)}
           isDanger={chosen === 'discard'}
-          onSubmit={() => change.mutateAsync(chosen === 'retry' && mayRepeat ? 'repeat' : chosen)}
-          onClose={() => {
-            setChosen(undefined);
-            setMayRepeat(false);
-          }}
+          onSubmit={() => change.mutateAsync(chosen)}
+          onClose={() => setChosen(undefined)}
           hasChanges={false}
         >
           <Text>{t(`undone.${chosen}Effect`)}</Text>
-          {chosen === 'retry' && (
-            <Checkbox isSelected={mayRepeat} onChange={setMayRepeat}>
-              {t('undone.repeat')}
-            </Checkbox>
-          )}
         </FormDialog>
       )}
     </>

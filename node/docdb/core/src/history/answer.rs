@@ -4,7 +4,7 @@ use bson::spec::BinarySubtype;
 use bson::{RawBinaryRef, RawDocumentBuf, cstr};
 use serde::{Deserialize, Serialize};
 
-use super::{DocumentChanges, Operations, Plan, Reverted, Traces};
+use super::{DocumentChanges, Effects, Operations, Plan, Reversal, Reverted, Traces};
 use crate::backlog::Lag;
 use crate::codec::{self, Magic};
 use crate::error::{Error, Result};
@@ -23,6 +23,10 @@ pub enum Answer {
     Traces(Traces),
     /// The triggers that are behind.
     Lags(Vec<Lag>),
+    /// What some causes have led to.
+    Effects(Effects),
+    /// A page of the changes that are taken back.
+    Reversal(Reversal),
 }
 
 fn unexpected() -> Error {
@@ -51,6 +55,8 @@ from_answer!(Document, DocumentChanges);
 from_answer!(Plan, Plan);
 from_answer!(Traces, Traces);
 from_answer!(Lags, Vec<Lag>);
+from_answer!(Effects, Effects);
+from_answer!(Reversal, Reversal);
 
 impl Reverted {
     /// Sessions store the reply of a write, and replicas compare what they store, so these bytes must never change.

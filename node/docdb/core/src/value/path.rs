@@ -66,7 +66,7 @@ impl Part {
 }
 
 /// Whether `a` and `b` are the same path or one lies inside the other.
-pub(crate) fn overlaps(a: &str, b: &str) -> bool {
+pub fn overlaps(a: &str, b: &str) -> bool {
     let (short, long) = if a.len() <= b.len() { (a, b) } else { (b, a) };
     long.strip_prefix(short).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }

@@ -49,10 +49,9 @@ pub(super) fn of_policy(env: &str, policy: &Policy) -> Vec<Issue> {
         Issue::new("triggers_paused", "timers, triggers, payment notices and TTL expiry are paused", fix)
             .about(names::TRIGGERS)
     });
-    let isolated = (!policy.allows(names::OUTSIDE_CALLS)).then(|| {
+    let isolated = policy.awaits_outside_calls().then(|| {
         let problem = "`outside_calls` is off, so payments, refunds and messages fail";
-        let fix =
-            format!("unless this is a copy or a rehearsal, run `yunbase policy set outside_calls=true --env {env}`");
+        let fix = format!("unless this is a rehearsal, run `yunbase policy set outside_calls=true --env {env}`");
         Issue::new("outside_calls_paused", problem, fix).about(names::OUTSIDE_CALLS)
     });
     issues.chain(paused).chain(isolated).collect()

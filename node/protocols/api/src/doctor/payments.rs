@@ -18,7 +18,7 @@ fn of_status(env: &str, status: &PayStatus) -> Vec<Issue> {
             status.late_notices + status.abandoned_notices.saturating_sub(status.undone_notices),
             "payment notices have not been accepted by their function",
             "notices",
-            "; repair a failing function, --retry or --discard a held payment after checking its refunds, and for a shipping reminder report the shipment and add a route",
+            "; repair a failing function, --retry or --discard a held payment after checking its order, and for a shipping reminder report the shipment and add a route",
         ),
         (
             "pay_refused",
@@ -47,8 +47,8 @@ fn of_status(env: &str, status: &PayStatus) -> Vec<Issue> {
     let undone = (count > 0).then(|| {
         Issue::new(
             "pay_undone",
-            format!("a restore has undone the delivery of {count} payment notices, so paid orders may appear unpaid; timers wait for them"),
-            format!("run `yunbase wechat notices --retry undone --env {env}`, or `--discard undone` if their functions do not write to the restored data"),
+            format!("a restore or an undo has taken back the delivery of {count} payment notices, so paid orders may appear unpaid; timers wait for them"),
+            format!("run `yunbase wechat notices --retry undone --env {env}`"),
         )
         .about(count.to_string())
     });

@@ -15,6 +15,7 @@ use yunbase_docdb_core::history::{self, Author, Conflict, Counts, Plan, Resoluti
 use yunbase_docdb_core::value::decode_value;
 use yunbase_functions::record::{CHANGES, ChangeRecord};
 use yunbase_server_proto as proto;
+use yunbase_wechat::{GoingBack, UndoneMoney};
 
 use super::{HistoryService, check_origin, invalid, shown};
 
@@ -151,11 +152,15 @@ pub(super) async fn run(
         triggers: triggers.collect(),
         ..Default::default()
     };
+    let (store, map) = (service.documents.clone(), service.map.clone());
+    let records = GoingBack { store, scope: scope.clone(), map, now_ms: now_ms() };
+    let mut money = UndoneMoney::new(records, collection, &undo, request.dry_run);
     let began = Instant::now();
     loop {
         let from = hex::decode(&cursor.from).map_err(|_| wrong_cursor())?;
         let read = history::Request::Plan { undo: undo.clone(), from: from.into() };
         let mut plan: Plan = service.read(scope, collection, read).await?;
+        Box::pin(money.before(&plan, cursor.from.is_empty() && plan.next.is_empty())).await?;
         if !request.dry_run && !plan.candidates.is_empty() {
             let step = plan.step(&undo, author.clone(), runs_triggers)?;
             let reply = service.documents.run(scope, step.into_op(collection)).await?;
@@ -169,13 +174,15 @@ pub(super) async fn run(
         cursor.from = hex::encode(&plan.next);
         add(&mut response, plan)?;
         if cursor.from.is_empty() {
-            return Ok(response);
+            break;
         }
         if began.elapsed() >= PART_TIME || response.conflicts.len() >= PART_CONFLICTS {
             response.next = hex::encode(raw(&cursor)?.as_bytes());
-            return Ok(response);
+            break;
         }
     }
+    response.held_notices = Box::pin(money.finish()).await?;
+    Ok(response)
 }
 
 fn add(response: &mut proto::UndoResponse, plan: Plan) -> Result<(), Failure> {

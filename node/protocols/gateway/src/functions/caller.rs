@@ -104,6 +104,7 @@ impl<'a> Verified<'a> {
             request_id: self.callee.request_id.to_owned(),
             once: false,
             deadline: self.callee.deadline,
+            cause: None,
         }))
     }
 }

@@ -1,65 +1,70 @@
-//! Marks the orders and refunds that are newer than the restored moment. Their records remain, but the app may have lost its own.
-//!
-//! `yunbase-wechat` holds the payment notice of a marked order. A marked refund counts as unanswered, so the same refund is
-//! refused under another number until the app has got its result again. Both steps can be repeated.
+//! Applies the rule for payments and refunds, which `yunbase-wechat` has, at the steps of a restore.
 
-use bson::{DateTime, Document, doc};
 use serde::Deserialize;
 use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
-use yunbase_base::state::notices::ABANDONED_MS;
+use yunbase_base::state::notices::{MARKER_PREFIX, RestoredNotices};
 use yunbase_base::system_store::Scope;
-use yunbase_repository::{ERASURES_LOADED, ORDERS, REFUNDS};
+use yunbase_repository::ERASURES_LOADED;
+use yunbase_wechat::GoingBack;
 
-use super::notices::MARGIN_MS;
 use crate::area::Area;
 use crate::{LocalCluster, scope};
 
-/// The document of the marker that has the restored moment.
-#[derive(Deserialize)]
+/// The document of the marker that says what is restored.
+#[derive(Default, Deserialize)]
 struct Moment {
     at_ms: Option<i64>,
+    /// Set if only this collection is restored.
+    collection: Option<String>,
 }
 
 impl LocalCluster {
-    /// Runs before the adoption, which deletes the marker.
-    pub(super) async fn mark_later_payments(&self, area: &Area) -> Result<(), Failure> {
-        let store = self.documents();
-        let moment = store.get::<Moment>(&area.scope, &area.marker, ERASURES_LOADED);
-        let Some(at_ms) = moment.await?.and_then(|kept| kept.record.at_ms) else {
-            return Ok(());
-        };
-        // A record from the future was written under a wrong clock, and may well be older than the moment.
-        let [from, until] = [at_ms, now_ms() + MARGIN_MS].map(DateTime::from_millis);
-        let later = doc! { "$gt": from, "$lte": until };
-        // An environment without such records adopts those of the area.
-        self.mark_payments(&area.scope, &later).await?;
-        if self.map.has_env(&area.env) {
-            self.mark_payments(&scope(&area.env), &later).await?;
+    pub(crate) fn payments(&self, scope: Scope) -> GoingBack {
+        GoingBack { store: self.documents(), scope, map: self.map.clone(), now_ms: now_ms() }
+    }
+
+    async fn moment(&self, area: &Area) -> Result<Moment, Failure> {
+        let moment = self.documents().get::<Moment>(&area.scope, &area.marker, ERASURES_LOADED).await?;
+        Ok(moment.map(|kept| kept.record).unwrap_or_default())
+    }
+
+    /// Repeats the check of the plan, because customers may have paid since.
+    pub(super) async fn check_payments(&self, area: &Area) -> Result<(), Failure> {
+        if let Moment { at_ms: Some(at_ms), collection: Some(name) } = self.moment(area).await? {
+            self.payments(scope(&area.env)).check_restore(&name, at_ms).await?;
         }
         Ok(())
     }
 
-    /// Marks the orders and refunds whose time meets the condition `period`.
-    pub(super) async fn mark_payments(&self, scope: &Scope, period: &Document) -> Result<(), Failure> {
-        let orders = (
-            doc! {
-                "placed_at": period,
-                "_id": { "$gte": "payment/", "$lt": "payment0" },
-                "may_be_lost": { "$ne": true },
-            },
-            doc! { "$set": { "may_be_lost": true } },
-        );
-        self.update_all(scope, ORDERS, &orders).await?;
-        // A refund that WeChat Pay has not confirmed is unanswered already. With this time, the refusal does not end after a day.
-        let refunds = (
-            doc! {
-                "requested_at": period,
-                "refund_id": { "$ne": "" },
-                "unanswered_at_ms": { "$ne": ABANDONED_MS },
-            },
-            doc! { "$set": { "unanswered_at_ms": ABANDONED_MS } },
-        );
-        self.update_all(scope, REFUNDS, &refunds).await
+    /// Runs before the adoption, which deletes the marker. Returns the time up to which it has seen all deliveries, if that is
+    /// later than the beginning of the restore.
+    pub(super) async fn hold_payments(&self, area: &Area) -> Result<Option<i64>, Failure> {
+        let Moment { at_ms, collection } = self.moment(area).await?;
+        // An environment without such records adopts those of the area.
+        let mut all = vec![self.payments(area.scope.clone())];
+        all.extend(self.map.has_env(&area.env).then(|| self.payments(scope(&area.env))));
+        let mut seen_until_ms = None;
+        for records in &all {
+            let Some(at_ms) = at_ms else { break };
+            records.mark_after(at_ms).await?;
+            if let Some(name) = collection.as_ref().filter(|_| records.scope.env == area.env) {
+                records.hold_for_collection(name, at_ms).await?;
+                seen_until_ms = Some(records.now_ms);
+            }
+        }
+        for number in 0_u64.. {
+            let id = format!("{MARKER_PREFIX}{number}");
+            let Some(list) = self.documents().get::<RestoredNotices>(&area.scope, &area.marker, &id).await? else {
+                break;
+            };
+            for records in &all {
+                if collection.is_none() {
+                    records.hold_listed(&list.record, &area.scope).await?;
+                }
+                records.explain_later_orders(&list.record.later).await?;
+            }
+        }
+        Ok(seen_until_ms)
     }
 }

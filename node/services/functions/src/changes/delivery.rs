@@ -176,6 +176,7 @@ pub(crate) fn attempt(env: &str, change: (&str, &str, &str), failed: i64, event:
         env: env.to_owned(),
         function: change.0.to_owned(),
         qualifier: None,
+        cause: super::event::cause(&event),
         event,
         source: Source::Change,
         caller: Caller::System,

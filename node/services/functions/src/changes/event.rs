@@ -3,12 +3,15 @@
 //! Documents use relaxed Extended JSON v2: numbers, strings and arrays are plain JSON, a date is
 //! `{"$date":"2026-01-02T03:04:05Z"}` and an ObjectId is `{"$oid":"…"}`. `EJSON.parse` from the `bson` package parses it.
 
-use bson::{Bson, Document, RawDocumentBuf};
+use bson::{Bson, Document, RawDocumentBuf, doc};
 use bytes::Bytes;
+use serde::Deserialize;
 use serde_json::{Map, Value};
 use yunbase_base::ejson::to_relaxed;
 use yunbase_base::functions::limits::EVENT_BYTES_MAX;
 use yunbase_docdb_core::change_log::Change;
+use yunbase_docdb_core::history::Cause;
+use yunbase_docdb_core::transaction::id_key;
 
 use super::matching::kind;
 use crate::background::time_text;
@@ -43,6 +46,19 @@ pub(super) fn event(trigger: &str, change: &Change) -> Bytes {
         text = self::text(&event);
     }
     Bytes::from(text)
+}
+
+/// The change that an event describes. A dead letter has only the event.
+pub(super) fn cause(event: &[u8]) -> Option<Cause> {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "PascalCase")]
+    struct Identity {
+        document_id: Value,
+        time: String,
+    }
+    let Identity { document_id, time } = serde_json::from_slice(event).ok()?;
+    let id = RawDocumentBuf::try_from(&doc! { "": Bson::try_from(document_id).ok()? }).ok()?;
+    Some(Cause::of_change(&id_key(&id).ok()?, time.parse::<jiff::Timestamp>().ok()?.as_millisecond()))
 }
 
 fn text(event: &Map<String, Value>) -> String {
@@ -83,6 +99,16 @@ mod tests {
         let event = event("t", &change);
         assert!(event.len() <= EVENT_BYTES_MAX);
         serde_json::from_slice(&event).unwrap()
+    }
+
+    #[test]
+    fn an_event_identifies_its_change_as_the_history_does() {
+        let ids = [rawdoc! { "": "a" }, rawdoc! { "": 7_i64 }, rawdoc! { "": bson::oid::ObjectId::new() }];
+        for id in ids {
+            let document = [(bson::cstr!("_id"), id.get("").unwrap().unwrap())].into_iter().collect();
+            let event = parsed_event(None, Some(document)).to_string();
+            assert_eq!(cause(event.as_bytes()), Some(Cause::of_change(&id_key(&id).unwrap(), 1_700_000_000_500)));
+        }
     }
 
     #[test]

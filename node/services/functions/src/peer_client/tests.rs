@@ -30,6 +30,7 @@ fn call() -> FunctionCall {
         request_id: "r".into(),
         once: false,
         deadline: Instant::now() + Duration::from_secs(5),
+        cause: None,
     }
 }
 

@@ -55,6 +55,7 @@ pub(crate) fn call(request_id: &str) -> FunctionCall {
         request_id: request_id.into(),
         once: true,
         deadline: Instant::now().into_std() + Duration::from_secs(5),
+        cause: None,
     }
 }
 

@@ -142,6 +142,7 @@ impl Turn<'_> {
             request_id: format!("timer:{}:{}:{due_ms}", record.function, record.timer.name),
             once: true,
             deadline: Instant::now() + BACKGROUND_CALL_TIME,
+            cause: None,
         }
     }
 

@@ -250,7 +250,7 @@ impl Restore {
             notes.extend(note("production_preset", text, vec![target.clone()]));
         }
         if self.has_merchants() {
-            let text = "a copy does not know the payments and refunds after the moment, so with outside calls it can refund real money again; to take a shop back, restore it in place instead of using";
+            let text = "a copy does not know the payments and refunds after the moment; to take a shop back, restore it in place instead of using";
             notes.extend(note("copied_payments", text, vec![target.clone()]));
         }
         if !descends {

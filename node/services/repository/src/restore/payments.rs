@@ -20,9 +20,9 @@ use crate::error::Result;
 use crate::format::Kind;
 
 /// The orders and refunds that functions have requested with a callback.
-pub const ORDERS: &str = "_sys.pay_orders";
+pub(super) const ORDERS: &str = "_sys.pay_orders";
 /// The numbers and amounts of all refunds.
-pub const REFUNDS: &str = "_sys.pay_refunds";
+pub(super) const REFUNDS: &str = "_sys.pay_refunds";
 /// Merchants are not among them, because the moment may have been chosen to precede a break-in.
 const COLLECTIONS: [&str; 5] = [ORDERS, NOTICES, "_sys.pay_lookups", REFUNDS, "_sys.pay_refusals"];
 const WRITES_AT_ONCE: usize = 1000;
@@ -89,7 +89,7 @@ impl Restore {
             return Ok(());
         }
         if self.has_merchants() {
-            let text = "payments and refunds after the last backup are unknown; before timers run and refunds are made (`recovery restore --paused` stops both), compare the merchant's bill with the orders of";
+            let text = "payments and refunds after the last backup are unknown; before timers run (`recovery restore --paused` stops them), compare the merchant's bill with the orders of";
             let target = vec![self.plan.target.clone()];
             self.notes.extend(note("unknown_payments", text, target));
         }

@@ -85,7 +85,7 @@ impl Restore {
             if self.chain.env == CLUSTER {
                 return Ok(());
             }
-            let request = DescribeHistoryRequest { env: self.id.env.clone(), positions: Vec::new(), wants_room: true };
+            let request = DescribeHistoryRequest { env: self.id.env.clone(), wants_room: true, ..Default::default() };
             let live = self.cluster.describe_history(request).await?;
             let sample = self.blocks.sample.as_ref();
             if live.is_being_restored && sample.is_none() {

@@ -1,21 +1,25 @@
 //! Finds the payment notices whose delivery a restore undoes: they are accepted now, and were not in the restored data.
 //!
-//! Records are compared instead of times, so the result also holds for a wrong clock or another history.
+//! Records are compared instead of times, so the result also holds for a wrong clock or another history. For one collection,
+//! the node decides from the history of the documents.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use bson::{DateTime, Document, doc};
+use bson::{DateTime, Document};
 use futures::TryStreamExt as _;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use yunbase_base::clock::now_ms;
-use yunbase_base::state::notices::{ABANDONED_MS, ALL_UNDONE, MARKER_PREFIX, NOTICES, is_financial};
-use yunbase_server_proto::RestoreNote;
+use yunbase_base::state::notices::{
+    ABANDONED_MS, ALL_UNDONE, MARKER_PREFIX, NOTICES, RestoredNotices, UnfinishedNotice, is_financial,
+};
+use yunbase_docdb_core::history::CAUSES_LEVEL;
+use yunbase_server_proto::{DescribeHistoryRequest, RestoreNote};
 
 use super::Restore;
-use super::notes::{full_note, note};
+use super::notes::full_note;
 use super::payments::ORDERS;
-use crate::error::{Result, shown};
+use crate::error::{Error, Result};
 use crate::format::{Event, Kind};
 
 /// The kind of the note that counts the notices.
@@ -37,6 +41,10 @@ pub(super) struct Notice {
     undone_finish: Option<DateTime>,
     #[serde(default)]
     pub(super) discarded: bool,
+    function: String,
+    attempts: u32,
+    #[serde(default)]
+    is_interrupted: bool,
 }
 
 /// That a function has accepted a notice.
@@ -47,14 +55,32 @@ pub(super) struct Acceptance {
     is_held: bool,
 }
 
-impl Acceptance {
-    /// Whether a restore changes nothing about it, given the notice's state at the restored moment.
-    fn outlasts(self, restored: Option<Self>) -> bool {
-        restored.is_some_and(|then| then.at == self.at && (self.is_held || !then.is_held))
-    }
+/// What the restored data has of a notice's writes.
+#[derive(Clone)]
+enum Restored {
+    Accepted(Acceptance),
+    Interrupted,
+    /// The node finds out whether its call had written.
+    Due(UnfinishedNotice),
+    Nothing,
 }
 
 impl Notice {
+    fn into_restored(self) -> (String, Restored) {
+        let state = match (self.acceptance(), self.due_ms) {
+            _ if !is_financial(&self.id, &self.out_trade_no) => Restored::Nothing,
+            (Some(acceptance), _) => Restored::Accepted(acceptance),
+            _ if self.is_interrupted => Restored::Interrupted,
+            (_, Some(..ABANDONED_MS)) => Restored::Due(UnfinishedNotice {
+                id: self.id.clone(),
+                function: self.function,
+                attempts: self.attempts,
+            }),
+            _ => Restored::Nothing,
+        };
+        (self.id, state)
+    }
+
     pub(super) fn acceptance(&self) -> Option<Acceptance> {
         let held = self.undone_finish.filter(|_| self.due_ms == Some(ABANDONED_MS));
         let at = self.finished_at.or(held).filter(|_| !self.discarded)?;
@@ -87,9 +113,9 @@ fn parse<T: DeserializeOwned>(document: &[u8]) -> Option<T> {
     bson::deserialize_from_slice(document).ok()
 }
 
-/// The acceptance of each notice that the backup's changes write, as of the restored moment.
+/// The state of each notice that the backup's changes write, as of the restored moment.
 #[derive(Default)]
-pub(super) struct Deliveries(BTreeMap<String, Option<Acceptance>>);
+pub(super) struct Deliveries(BTreeMap<String, Restored>);
 
 impl Deliveries {
     pub(super) fn apply(&mut self, event: &Event) {
@@ -97,18 +123,12 @@ impl Deliveries {
             && event.collection == NOTICES
             && let Some(notice) = parse::<Notice>(&item.document)
         {
-            let acceptance = notice.acceptance();
-            self.0.insert(notice.id, acceptance);
+            self.0.extend([notice.into_restored()]);
         }
     }
 }
 
 impl Restore {
-    /// Is in the `last_error` of a held payment whose order was placed after the restored moment. It is part of the stored format.
-    pub const LATER_ORDER_MARK: &'static str = "the order was placed after the restored moment";
-    /// The whole reason. Only the words after the mark may change.
-    pub const LATER_ORDER: &'static str = "the order was placed after the restored moment; if the app no longer has it, enter it again and deliver the notice, or refund it";
-
     /// How many payment notices the plan undoes.
     pub fn undone_notices(&self) -> u64 {
         let note = self.notes.iter().find(|one| one.kind == NOTE);
@@ -135,34 +155,55 @@ impl Restore {
         Ok(())
     }
 
-    async fn undone_ids(&self) -> Result<Vec<String>> {
-        let (Deliveries(changed), mut undone) = (&self.deliveries, BTreeMap::new());
+    /// The notices that the restore holds or releases, without `later`. `ids` is sorted.
+    async fn compare_notices(&self) -> Result<RestoredNotices> {
+        let mut list = RestoredNotices::default();
+        if let Some(name) = &self.only {
+            let request = DescribeHistoryRequest {
+                env: self.plan.target.clone(),
+                restored_collection: name.clone(),
+                restored_at_ms: self.plan.at_ms,
+                ..DescribeHistoryRequest::default()
+            };
+            let answer = self.cluster.describe_history(request).await?;
+            // A node of release 0.6.0 ignores the question, and holds what the marker lists.
+            if answer.level >= CAUSES_LEVEL {
+                return Ok(RestoredNotices { ids: answer.undone_notices, ..list });
+            }
+        }
+        let mut accepted = BTreeMap::new();
         self.visit_kept(NOTICES, |one: Notice| {
-            if let Some(acceptance) = one.acceptance()
-                && is_financial(&one.id, &one.out_trade_no)
-                && !acceptance.outlasts(changed.get(&one.id).copied().flatten())
-            {
-                undone.insert(one.id, acceptance);
+            if let Some(acceptance) = one.acceptance().filter(|_| is_financial(&one.id, &one.out_trade_no)) {
+                accepted.insert(one.id, acceptance);
             }
         })
         .await?;
-        let base = self.base.iter().find(|one| one.name == NOTICES);
-        for page in base.map_or(&[][..], |notices| &notices.pages) {
-            if undone.is_empty() {
-                break;
-            }
-            // The notices of a damaged page count as undone.
-            let items = self.chain.page(page).await;
-            for item in items.or_else(|error| error.into_damage().map(|_| Vec::new()))? {
-                if let Some(one) = parse::<Notice>(&item.document)
-                    && !changed.contains_key(&one.id)
-                    && undone.get(&one.id).is_some_and(|now| now.outlasts(one.acceptance()))
-                {
-                    undone.remove(&one.id);
+        let mut compare = |(id, state): (String, Restored)| match (state, accepted.get(&id).copied()) {
+            (Restored::Accepted(then), Some(now)) if !then.is_held || (now.is_held && now.at == then.at) => {
+                accepted.remove(&id);
+                if now.at != then.at {
+                    list.doubtful.push(id);
+                } else if now.is_held && !then.is_held {
+                    list.returned.push(id);
                 }
             }
+            (Restored::Interrupted, _) => {
+                accepted.remove(&id);
+                list.doubtful.push(id);
+            }
+            (Restored::Due(attempt), _) => list.unfinished.push(attempt),
+            _ => {}
+        };
+        let Deliveries(changed) = &self.deliveries;
+        changed.clone().into_iter().for_each(&mut compare);
+        let base = self.base.iter().find(|one| one.name == NOTICES);
+        for page in base.map_or(&[][..], |notices| &notices.pages) {
+            // The notices of a damaged page count as undone.
+            let items = self.chain.page(page).await.or_else(|error| error.into_damage().map(|_| Vec::new()))?;
+            let notices = items.iter().filter_map(|item| parse::<Notice>(&item.document));
+            notices.filter(|one| !changed.contains_key(&one.id)).map(Notice::into_restored).for_each(&mut compare);
         }
-        Ok(undone.into_keys().collect())
+        Ok(RestoredNotices { ids: accepted.into_keys().collect(), ..list })
     }
 
     /// Those of the sorted `ids` whose orders were placed after the moment. Their function may find no order, and still accept them.
@@ -207,19 +248,13 @@ impl Restore {
     }
 
     pub(super) async fn effects_on_payments(&self) -> Result<Vec<RestoreNote>> {
-        let (target, ids) = (&self.plan.target, self.undone_ids().await?);
-        let is_whole = !self.settings.is_empty();
+        let (target, ids) = (&self.plan.target, self.compare_notices().await?.ids);
         let text = format!(
-            "the writes of later payment callbacks are undone{}; their notices ({}) are held until you run `yunbase wechat notices --retry {ALL_UNDONE} --env {target}`",
-            if is_whole { "" } else { " only in this collection" },
+            "the writes of later payment callbacks are undone; their notices ({}) are held until you run `yunbase wechat notices --retry {ALL_UNDONE} --env {target}`",
             ids.len()
         );
         let later = self.of_later_orders(&ids).await?;
         let mut notes = Vec::from_iter(full_note(NOTE, &text, ids));
-        if !is_whole && !notes.is_empty() {
-            let text = "delivering those notices repeats what the callbacks wrote to other collections, also through triggers, such as a credit to a wallet, and a callback that finds its order paid there skips the undone writes; restore the whole environment instead, or before the delivery restore each collection that they write to the same moment";
-            notes.extend(note("repeated_writes", text, vec![shown(self.plan.at_ms)]));
-        }
         let text = "these paid orders were placed after the moment, so the app may lose them; enter them again before you deliver their notices, or refund them";
         notes.extend(full_note("later_orders", text, later));
         let text =
@@ -231,27 +266,26 @@ impl Restore {
 
     /// The marker's list of notices to hold. It is made anew, because more may have been accepted since the plan.
     pub(super) async fn list_undone(&self) -> Result<Vec<Document>> {
-        let ids = self.undone_ids().await?;
-        let later = self.of_later_orders(&ids).await?;
-        let parts = ids.chunks(IDS_PER_DOCUMENT).enumerate().map(|(number, ids)| {
-            let later: Vec<String> = ids.iter().filter(|id| later.contains(*id)).cloned().collect();
-            doc! { "_id": format!("{MARKER_PREFIX}{number}"), "ids": ids.to_vec(), "later": later }
+        let all = self.compare_notices().await?;
+        let later = self.of_later_orders(&all.ids).await?;
+        let longest = all.ids.len().max(all.returned.len()).max(all.doubtful.len()).max(all.unfinished.len());
+        let documents = (0..longest.div_ceil(IDS_PER_DOCUMENT)).map(|number| {
+            let ids = part(&all.ids, number);
+            let list = RestoredNotices {
+                later: ids.iter().filter(|id| later.contains(*id)).cloned().collect(),
+                ids,
+                returned: part(&all.returned, number),
+                doubtful: part(&all.doubtful, number),
+                unfinished: part(&all.unfinished, number),
+            };
+            let mut document = bson::serialize_to_document(&list).map_err(|error| Error::Invalid(error.to_string()))?;
+            document.insert("_id", format!("{MARKER_PREFIX}{number}"));
+            Ok(document)
         });
-        Ok(parts.collect())
+        documents.collect()
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use yunbase_base::state::notices::{PARTLY_UNDONE, PARTLY_UNDONE_MARK};
-
-    use super::Restore;
-
-    #[test]
-    fn reasons_begin_with_the_marks_that_every_release_has_stored() {
-        assert_eq!(PARTLY_UNDONE_MARK, "only one collection was restored");
-        assert_eq!(Restore::LATER_ORDER_MARK, "the order was placed after the restored moment");
-        assert!(PARTLY_UNDONE.starts_with(PARTLY_UNDONE_MARK));
-        assert!(Restore::LATER_ORDER.starts_with(Restore::LATER_ORDER_MARK));
-    }
+fn part<T: Clone>(all: &[T], number: usize) -> Vec<T> {
+    all.chunks(IDS_PER_DOCUMENT).nth(number).unwrap_or_default().to_vec()
 }

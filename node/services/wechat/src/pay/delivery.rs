@@ -1,22 +1,25 @@
 //! One attempt to deliver a stored notice to its function, and the decision on the next.
 //!
 //! Each attempt has a request id that every node would compute, so it runs once even if two nodes briefly both lead.
-//! Delivery is still at least once: a node can die after the function has run and before the outcome is recorded.
+//! The next attempt gets a new id only if the last has had no effect, or if its own code has thrown or declined. A call that was
+//! interrupted after an effect is never repeated: its notice is held.
 
 use std::time::{Duration, Instant};
 
 use bson::doc;
 use serde_json::Value;
-use yunbase_base::call::{Caller, Failure};
+use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::functions::call::{Effect, FunctionCall, Source};
 use yunbase_base::functions::limits::TIMEOUT_S_MAX;
+use yunbase_docdb_core::history::Cause;
 use yunbase_insight::traces::{Span, span_of};
 
 use super::undelivered::finish;
 use crate::error::{Result, excerpt};
+use crate::going_back::states::{CUT_OFF, interrupt};
 use crate::push::acceptance::{is_accepted, is_answer, is_shipping_reminder};
-use crate::records::{ABANDONED_MS, Notice};
+use crate::records::{ABANDONED_MS, Notice, PUSH_ID_PREFIX};
 use crate::{Context, Wechat};
 
 /// For one write of the records.
@@ -27,6 +30,8 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(TIMEOUT_S_MAX as u64 + 30);
 const BACKOFF_MIN_MS: i64 = 1000;
 /// A function that has been repaired gets its notices within this time.
 const BACKOFF_MAX_MS: i64 = 3_600_000;
+/// The longest pause before a call that has no outcome yet is made again.
+const UNDECIDED_PAUSE_MAX_MS: i64 = 30_000;
 /// How long a function is called that returns something else than an acceptance, as on the vendor's cloud. It has probably
 /// done its work each time.
 const RETURNING_MS_MAX: i64 = 2 * 86_400_000;
@@ -41,7 +46,10 @@ impl Wechat {
     /// On a full disk the function is not called, because it could not store the order. That is an error, and does not
     /// count as an attempt.
     pub(crate) async fn attempt(&self, env: &str, notice: &Notice) -> Result<Option<Value>> {
-        if self.hold_if_refunded(env, notice).await? || self.postpone_if_early(env, notice).await? {
+        if self.hold_if_written(env, notice).await?
+            || self.hold_if_refunded(env, notice).await?
+            || self.postpone_if_early(env, notice).await?
+        {
             return Ok(None);
         }
         let context = || Context::of_node(env, Instant::now() + STORE_TIMEOUT);
@@ -49,12 +57,17 @@ impl Wechat {
             true => self.late_route(&context(), notice).await?,
             false => Some(notice.function.clone()),
         };
-        let outcome = match &function {
-            Some(function) => match self.call_function(env, function, notice).await {
+        let call = function.as_ref().map(|function| call_of(env, function, notice));
+        let outcome = match &call {
+            Some(call) => match self.functions.call(call.clone()).await {
+                Ok(answer) => Ok(serde_json::from_slice(&answer.result).unwrap_or_default()),
                 Err(failure) if failure.code == ErrorCode::ResourceInsufficient => {
                     return Err(failure.into());
                 }
-                outcome => outcome.map_err(|failure| failure.to_string()),
+                Err(failure) if failure.retry != Retry::Never => {
+                    return self.ask_again(&context(), notice, &failure).await.map(|()| None);
+                }
+                Err(failure) => Err(failure.to_string()),
             },
             None => Err(no_route(&notice.out_trade_no)),
         };
@@ -81,6 +94,13 @@ impl Wechat {
             }
             Some(error) => {
                 filter.insert("attempts", i64::from(notice.attempts));
+                if let Some(call) = &call
+                    && self.functions.retire(call).await? == Effect::Interrupted
+                {
+                    tracing::error!(env, notice = notice.id, function, error, "holding an interrupted payment notice");
+                    let (filter, update) = interrupt(filter, &format!("{CUT_OFF}: {error}"));
+                    return self.update_notice(&context(), filter, update).await.map(|_| None);
+                }
                 let mut due_ms = now_ms + backoff_ms(notice.attempts);
                 if due_ms > notice.received_at_ms + period_ms {
                     let notice = &notice.id;
@@ -94,6 +114,15 @@ impl Wechat {
         Ok(result)
     }
 
+    /// Schedules the same attempt again, because its call has not started, or may still be running.
+    async fn ask_again(&self, context: &Context, notice: &Notice, failure: &Failure) -> Result<()> {
+        let now_ms = self.clock.now_unix_ms();
+        let due_ms = now_ms + ((now_ms - notice.received_at_ms) / 4).clamp(BACKOFF_MIN_MS, UNDECIDED_PAUSE_MAX_MS);
+        let filter = doc! { "_id": &notice.id, "attempts": i64::from(notice.attempts) };
+        let update = doc! { "$set": { "due_ms": due_ms, "last_error": excerpt(&failure.to_string()) } };
+        self.update_notice(context, filter, update).await.map(drop)
+    }
+
     /// The call itself has succeeded, so its span is no failure. The result is left to that span, where the policy governs it.
     fn trace_rejection(&self, env: &str, function: &str, notice: &Notice) {
         let traces = self.recorder.as_ref().map(|recorder| &recorder.traces);
@@ -102,7 +131,7 @@ impl Wechat {
         };
         let member = if notice.is_push() { "ErrCode" } else { "errcode" };
         let span = Span {
-            request_id: request_id(notice),
+            request_id: request_id(&notice.id, notice.attempts),
             action: "wechat.notice".to_owned(),
             target: function.to_owned(),
             code: ErrorCode::OperationFail.as_str().to_owned(),
@@ -114,31 +143,30 @@ impl Wechat {
         };
         traces.add(env, span, Duration::ZERO, self.clock.now_unix_ms());
     }
+}
 
-    async fn call_function(&self, env: &str, function: &str, notice: &Notice) -> std::result::Result<Value, Failure> {
-        let call = FunctionCall {
-            env: env.to_owned(),
-            function: function.to_owned(),
-            qualifier: None,
-            event: notice.event.clone().into(),
-            source: Source::Call,
-            caller: Caller::System,
-            depth: 0,
-            address: None,
-            request_id: request_id(notice),
-            once: true,
-            deadline: Instant::now() + CALL_TIMEOUT,
-        };
-        let answer = self.functions.call(call).await?;
-        Ok(serde_json::from_slice(&answer.result).unwrap_or_default())
+fn call_of(env: &str, function: &str, notice: &Notice) -> FunctionCall {
+    FunctionCall {
+        env: env.to_owned(),
+        function: function.to_owned(),
+        qualifier: None,
+        event: notice.event.clone().into(),
+        source: Source::Call,
+        caller: Caller::System,
+        depth: 0,
+        address: None,
+        request_id: request_id(&notice.id, notice.attempts),
+        once: true,
+        deadline: Instant::now() + CALL_TIMEOUT,
+        cause: Some(Cause::of_notice(&notice.id)),
     }
 }
 
-/// The id of the next attempt. The function's `SOURCE` is derived from its prefix.
-fn request_id(notice: &Notice) -> String {
-    let prefix = if notice.is_push() { "push-" } else { "pay-" };
-    let digest = blake3::hash(notice.id.as_bytes()).to_hex();
-    format!("{prefix}{}-{}", &digest[..24], notice.attempts + 1)
+/// The id of the attempt that follows `attempts` others. The function's `SOURCE` is derived from its prefix.
+pub(crate) fn request_id(notice: &str, attempts: u32) -> String {
+    let prefix = if notice.starts_with(PUSH_ID_PREFIX) { "push-" } else { "pay-" };
+    let digest = blake3::hash(notice.as_bytes()).to_hex();
+    format!("{prefix}{}-{}", &digest[..24], attempts + 1)
 }
 
 fn no_route(kind: &str) -> String {

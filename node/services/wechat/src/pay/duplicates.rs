@@ -1,14 +1,18 @@
 //! Refuses a refund that may be the retry of another one under a new number, which WeChat Pay would pay out twice.
 //!
 //! A request is stored as unanswered before it is sent. It stays so until the app gets the refund in a result or accepts its
-//! notice; a lookup does not change that. An interrupted request therefore errs towards a refusal. A restore makes the later refunds
-//! unanswered again. For the other calls of its function that had already arrived, a refund stays unanswered to their end.
+//! notice; a lookup does not change that. An interrupted request therefore errs towards a refusal. A restore or an undo makes the later refunds
+//! unanswered again, and so does a failure of the call that got the result.
+//! For the other calls of its function that had already arrived, a refund stays unanswered to their end.
 
 use std::time::Duration;
 
-use bson::doc;
+use bson::{Document, doc};
 use yunbase_base::clock::now_ms;
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::functions::fence;
 use yunbase_base::functions::keys::FunctionKeys;
+use yunbase_base::functions::results::RUNS;
 
 use super::arguments::Arguments;
 use super::client::Client;
@@ -21,6 +25,8 @@ use crate::{Context, Wechat};
 
 /// Covers a retry by hand on the next morning. A later request is taken for a further refund.
 const RETRY_MS_MAX: i64 = 86_400_000;
+/// How long after a query the app is taken to store its result.
+const STORING_MS_MAX: i64 = 60_000;
 /// A concurrent request withdraws with three writes. It gets a second, because a function has three by default.
 const WITHDRAWAL_POLLS_MAX: u32 = 50;
 const WITHDRAWAL_PAUSE: Duration = Duration::from_millis(20);
@@ -37,6 +43,13 @@ pub(super) struct Tap {
     /// Tells the call from others. A client can choose the request id, but not this.
     call: String,
     arrived_at_ms: i64,
+    /// It writes nothing after this time.
+    until_ms: i64,
+}
+
+/// The id of the record of the call that makes the current request, if it has one.
+fn own_run(env: &str) -> Option<String> {
+    Some(fence::current()?.stamp(env)?.run.clone())
 }
 
 impl Wechat {
@@ -47,6 +60,7 @@ impl Wechat {
             function: holder.function,
             call: blake3::hash(key_id.as_bytes()).to_hex()[..16].to_owned(),
             arrived_at_ms: holder.issued_at_ms?,
+            until_ms: holder.right.until_ms,
         })
     }
 
@@ -90,14 +104,36 @@ impl Wechat {
         let filter = doc! {
             "mch_id": &key.mch_id,
             "fen": key.fen,
-            "unanswered_at_ms": { "$gt": now_ms - RETRY_MS_MAX },
+            "$or": [
+                { "unanswered_at_ms": { "$gt": now_ms - RETRY_MS_MAX } },
+                { "run": { "$exists": true, "$ne": own_run(&context.env) } },
+            ],
         };
         let out_trade_no = arguments.text("out_trade_no")?;
         let transaction_id = arguments.text("transaction_id")?;
         let numbers = (out_trade_no.as_deref(), transaction_id.as_deref());
-        let mut others = self.find_refunds(context, numbers, filter).await?;
-        others.retain(|other| other.id != id);
+        let mut others = Vec::new();
+        for other in self.find_refunds(context, numbers, filter).await? {
+            let may_be_forgotten = match (&other.run, other.unanswered_at_ms) {
+                (Some(run), None) => !self.has_returned(context, run).await?,
+                _ => true,
+            };
+            if may_be_forgotten && other.id != id {
+                others.push(other);
+            }
+        }
         Ok(others)
+    }
+
+    /// Whether the call with this record has returned, and has therefore stored its refund. A record lasts a day.
+    async fn has_returned(&self, context: &Context, run: &str) -> Result<bool> {
+        let Some(record) = self.collection(context, RUNS).get::<Document>(run).await? else {
+            return Ok(true);
+        };
+        let failure = |outcome: &Document| Some(outcome.get_document("Failed").ok()?.get_str("code").ok()?.to_owned());
+        // That code replaces a result which was discarded to save space.
+        let is_discarded = |code: String| code == ErrorCode::FunctionConflict.as_str();
+        Ok(record.get_document("outcome").is_ok_and(|outcome| failure(outcome).is_none_or(is_discarded)))
     }
 
     /// The first of `others` that was or may have been made.
@@ -153,12 +189,19 @@ impl Wechat {
     /// get that outcome. `made_by` is the call whose request has just succeeded.
     pub(super) async fn mark_answered(&self, context: &Context, mch_id: &str, numbers: &[&str], made_by: Option<&Tap>) {
         let ids: Vec<String> = numbers.iter().map(|number| RefundNumbers::id(mch_id, number)).collect();
-        let filter = doc! { "_id": { "$in": ids }, "unanswered_at_ms": { "$exists": true } };
-        let mut update = doc! { "$unset": { "unanswered_at_ms": "" } };
-        if let Some(Tap { function, call, .. }) = made_by {
-            let made = doc! { "function": function, "call": call, "at_ms": now_ms() };
-            update.insert("$set", doc! { "made": made });
+        let is_open = ["unanswered_at_ms", "run"].map(|field| doc! { field: { "$exists": true } });
+        let filter = doc! { "_id": { "$in": ids }, "$or": is_open.to_vec() };
+        let mut set = doc! { "stored_by_ms": self.clock.now_unix_ms() + STORING_MS_MAX };
+        let mut unset = doc! { "unanswered_at_ms": "", "run": "" };
+        if let Some(Tap { function, call, until_ms, .. }) = made_by {
+            set.insert("made", doc! { "function": function, "call": call, "at_ms": now_ms() });
+            set.insert("stored_by_ms", until_ms);
+            if let Some(run) = own_run(&context.env) {
+                set.insert("run", run);
+                unset.remove("run");
+            }
         }
+        let update = doc! { "$set": set, "$unset": unset };
         let refunds = self.collection(context, REFUNDS);
         if let Err(error) = refunds.update_all(filter, update).await {
             tracing::warn!(env = context.env, ?numbers, %error, "failed to mark refunds as answered");
@@ -171,7 +214,7 @@ impl Unanswered {
         let (earlier, number, fen) = (&self.number, &key.number, key.fen);
         let outcome = match self.is_made {
             true => {
-                "was made, and the app may not know that: a simultaneous call made it, its result did not arrive, or a restore lost it"
+                "was made, and the app may not know that: a simultaneous call made it, its result did not arrive, its call failed, or a restore or an undo lost it"
             }
             false => "is in progress or still has an unknown outcome",
         };

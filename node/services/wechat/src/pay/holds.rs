@@ -1,24 +1,28 @@
 //! Holds the payment notice of a refunded order for the operator, because its function would deliver the goods.
 //!
 //! The check precedes every attempt: a shop is most likely to refund an order while its callback is failing. After a restore,
-//! the payment of an order that the app may have lost is held too, and the notice of a refund waits for that of its payment.
+//! the payment of an order that the app may have lost is held too, as is a notice of which some writes remain, and the notice of a
+//! refund waits for that of its payment.
 
 use std::time::{Duration, Instant};
 
 use bson::doc;
 use serde_json::Value;
 use yunbase_base::call::ReadLevel;
+use yunbase_docdb_core::history::CAUSES_LEVEL;
 
 use super::refunds::Refunds;
 use super::reports::state;
 use crate::error::{Result, excerpt};
+use crate::going_back::effects;
+use crate::going_back::states::{PARTLY_UNDONE, interrupt};
 use crate::records::{ABANDONED_MS, Kind, NOTICES, Notice, ORDERS, Order, OrderKey};
 use crate::{Context, Wechat};
 
 /// The `last_error` of a held payment.
 pub(super) const REFUNDED: &str = "held because the order has a refund and may be fully refunded; check it on the merchant platform, then deliver it with --retry if the customer should still get the order, or else --discard it";
 const UNCONFIRMED: &str = "held because a refund of the order has an unknown outcome; check it on the merchant platform, then deliver it with --retry if the customer should still get the order, or else --discard it";
-const LOST: &str = "held because a restore to an earlier moment may have removed the order from the app; enter it again if so and deliver this notice with --retry, or refund it and --discard the notice";
+const LOST: &str = "held because a restore or an undo may have removed the order from the app; enter it again if so and deliver this notice with --retry, or refund it and --discard the notice";
 /// A younger notice of a recent order is delivered without asking WeChat Pay, so that ordinary payments cost no request.
 const FRESH_MS: i64 = 5000;
 /// The notice of an older order may have been delayed on its way.
@@ -28,10 +32,47 @@ const POSTPONEMENT_MS_MAX: i64 = 600_000;
 /// Within these bounds, the pause before the next check equals the time for which the notice has been postponed.
 const PAUSE_MIN_MS: i64 = 1000;
 const PAUSE_MAX_MS: i64 = 30_000;
+/// Begins the `last_error` of a notice that release 0.6.0 held although it had written to other collections.
+const ONE_COLLECTION_MARK: &str = "only one collection was restored";
+/// The record of a call lasts a day. After a longer outage, nothing else would keep a call that was cut off from running again.
+const OVERDUE_MS: i64 = 12 * 3_600_000;
 /// For one request to the records or to WeChat Pay.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Wechat {
+    /// The `traced_from_ms` of a notice that has no writes.
+    pub(crate) fn traced_from_ms(&self) -> Option<i64> {
+        (self.map.lifecycle().level() >= CAUSES_LEVEL).then(|| self.clock.now_unix_ms())
+    }
+
+    /// Holds a notice that is about to be repeated although some of its writes remain. Returns whether it must not be delivered now.
+    pub(super) async fn hold_if_written(&self, env: &str, notice: &Notice) -> Result<bool> {
+        let is_overdue = notice.due_ms.is_some_and(|due_ms| self.clock.now_unix_ms() - due_ms > OVERDUE_MS);
+        let mut has_writes = notice.last_error.starts_with(ONE_COLLECTION_MARK);
+        if !(notice.may_have_writes || is_overdue || has_writes) {
+            return Ok(false);
+        }
+        let (context, traced_from_ms) = (Context::of_node(env, Instant::now() + TIMEOUT), self.traced_from_ms());
+        if traced_from_ms.is_some() {
+            let (store, scope) = self.store(&context);
+            let traces = effects(&store, &scope, &[&notice.id]).await?.traces;
+            has_writes |= traces.iter().any(|one| one.is_cut || one.writes.iter().any(|it| !it.fields.is_empty()));
+        }
+        // `notice` may come from a replica that is behind, and the writes from the delivery that passed this check.
+        let mut unchanged = doc! { "_id": &notice.id, "attempts": i64::from(notice.attempts) };
+        unchanged.insert("may_have_writes", notice.may_have_writes.then_some(true));
+        if has_writes {
+            tracing::warn!(env, notice = notice.id, reason = PARTLY_UNDONE, "holding a payment notice");
+            let (filter, update) = interrupt(unchanged, PARTLY_UNDONE);
+            return self.update_notice(&context, filter, update).await.map(|_| true);
+        }
+        if !notice.may_have_writes {
+            return Ok(false);
+        }
+        let update = doc! { "$set": { "traced_from_ms": traced_from_ms }, "$unset": { "may_have_writes": "" } };
+        Ok(!self.update_notice(&context, unchanged, update).await?)
+    }
+
     /// Returns whether `notice` must not be delivered now.
     pub(super) async fn hold_if_refunded(&self, env: &str, notice: &Notice) -> Result<bool> {
         if notice.is_push() || !notice.out_refund_no.is_empty() || notice.ignores_refunds {

@@ -45,6 +45,7 @@ impl Wechat {
                 appid: key.appid.clone(),
                 function: function.clone(),
                 placed_at,
+                first_placed_ms: Some(now_ms),
                 reported: Vec::new(),
                 payer: None,
                 may_be_lost: false,

@@ -73,6 +73,9 @@ impl Wechat {
         if let Some(earlier) = Box::pin(self.find_possibly_made(client, &known)).await {
             return Ok(Err(blocker.insert(earlier).refusal(&key)));
         }
+        if let Some(refusal) = Box::pin(self.check_forgotten(context, client, &key, arguments)).await? {
+            return Ok(Err(refusal));
+        }
         if let Some(function) = receiver {
             self.record_order(context, &key, function).await?;
         } else {
@@ -223,7 +226,10 @@ impl Wechat {
     pub(super) async fn query_refund(&self, context: &Context, client: &Client<'_>, arguments: &Arguments) -> Outcome {
         if arguments.text("out_refund_no")?.is_some() {
             return match client.refund(&arguments.name("out_refund_no")?).await? {
-                Ok(refund) => Ok(Ok(self.answer_query(context, client, &[refund], 1).await)),
+                Ok(refund) => {
+                    Box::pin(self.record_query(context, client, &refund)).await?;
+                    Ok(Ok(self.answer_query(context, client, &[refund], 1).await))
+                }
                 refused => Ok(refused),
             };
         }

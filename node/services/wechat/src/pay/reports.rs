@@ -151,6 +151,8 @@ impl Wechat {
             answer: None,
             undone_finish: None,
             restores: None,
+            may_have_writes: false,
+            traced_from_ms: self.traced_from_ms(),
         })
     }
 

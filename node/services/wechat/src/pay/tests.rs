@@ -24,7 +24,7 @@ use yunbase_base::admission::Declarations;
 use yunbase_base::call::{Failure, KeyDirectory, Retry, SecretKey};
 use yunbase_base::clock::Clock as _;
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::functions::call::{CallFunctions, FunctionAnswer, FunctionCall};
+use yunbase_base::functions::call::{CallFunctions, Effect, FunctionAnswer, FunctionCall};
 use yunbase_base::policy::{Policy, Preset};
 use yunbase_base::secret_box::SecretBox;
 use yunbase_base::system_store::Scope;
@@ -41,11 +41,14 @@ const API_V3_KEY: &str = "0123456789abcdef0123456789abcdef";
 const DAY_MS: i64 = 86_400_000;
 /// The result that makes the function fail.
 const THROW: &str = "throw";
+/// The result that leaves the call without an outcome.
+const UNDECIDED: &str = "undecided";
 
 /// A function that returns `result`, and the calls that it received.
 #[derive(Default)]
 struct Function {
     result: Mutex<&'static str>,
+    effect: Mutex<Option<Effect>>,
     calls: Mutex<Vec<FunctionCall>>,
 }
 
@@ -54,9 +57,14 @@ impl CallFunctions for Function {
         self.calls.lock().push(call);
         let outcome = match *self.result.lock() {
             THROW => Err(Failure::new("FUNCTION_INVOCATION_FAILED", "thrown", Retry::Never)),
+            UNDECIDED => Err(Failure::new("SERVER_TIMEOUT", "no leader", Retry::SameSequence)),
             result => Ok(FunctionAnswer { result: result.into(), version: 1 }),
         };
         Box::pin(async move { outcome })
+    }
+
+    fn retire<'a>(&'a self, _: &'a FunctionCall) -> BoxFuture<'a, std::result::Result<Effect, Failure>> {
+        Box::pin(std::future::ready(Ok(self.effect.lock().unwrap_or(Effect::None))))
     }
 }
 

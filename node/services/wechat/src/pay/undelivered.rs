@@ -1,16 +1,17 @@
 //! The states of a stored notice, and how operators change them.
 
 use bson::{Document, doc};
-use yunbase_base::state::notices::{ALL_UNDONE, PARTLY_UNDONE, PARTLY_UNDONE_MARK};
+use yunbase_base::state::notices::ALL_UNDONE;
 
-use crate::error::{Error, Result};
+use crate::error::Result;
+use crate::going_back::states::release;
 use crate::records::{ABANDONED_MS, NOTICES};
 use crate::{Context, Wechat};
 
 /// The update that ends the delivery of a notice and sets `fields`. The record then expires.
 pub(super) fn finish(now_ms: i64, mut fields: Document) -> Document {
     fields.insert("finished_at", bson::DateTime::from_millis(now_ms));
-    doc! { "$set": fields, "$unset": { "due_ms": "", "undone_finish": "" } }
+    doc! { "$set": fields, "$unset": { "due_ms": "", "undone_finish": "", "is_interrupted": "" } }
 }
 
 /// The condition on `due_ms` that only undelivered notices meet.
@@ -18,8 +19,8 @@ pub(crate) fn is_set() -> Document {
     doc! { "$gte": 0 }
 }
 
-/// The filter for notices that are held because of a restore, and not because of a refund.
-pub(super) fn is_undone() -> Document {
+/// The filter for notices that are held because of a restore or an undo, and not because of a refund.
+pub(crate) fn is_undone() -> Document {
     doc! { "due_ms": ABANDONED_MS, "undone_finish": { "$exists": true }, "ignores_refunds": false }
 }
 
@@ -27,14 +28,6 @@ pub(super) fn is_undone() -> Document {
 pub(crate) fn lacks_writes() -> Document {
     let mut filter = is_undone();
     filter.insert("due_ms", is_set());
-    filter
-}
-
-/// The filter for held notices whose writes were undone in only one collection.
-fn is_partly_undone() -> Document {
-    let mut filter = is_undone();
-    let reasons = doc! { "$gte": PARTLY_UNDONE_MARK, "$lt": format!("{PARTLY_UNDONE_MARK}{}", char::MAX) };
-    filter.insert("last_error", reasons);
     filter
 }
 
@@ -69,29 +62,16 @@ impl Wechat {
 
     /// Makes the selected notices due now. Returns whether there were any.
     pub(crate) async fn retry_notice(&self, context: &Context, id: &str) -> Result<bool> {
-        let notices = self.collection(context, NOTICES);
-        let repeating = doc! { "$and": [selected(id), is_partly_undone()] };
-        let count = notices.count(repeating).await?;
-        if count > 0 {
-            return Err(Error::NotConfigured(format!(
-                "nothing was delivered, because for some notices ({count}) {PARTLY_UNDONE}; then confirm the delivery in the console, with `yunbase wechat notices --retry ID --yes`, or with `Payments/RedeliverPayNotice`"
-            )));
-        }
         let update = doc! { "$set": { "due_ms": self.clock.now_unix_ms() } };
-        notices.update_all(selected(id), update).await
+        self.collection(context, NOTICES).update_all(selected(id), update).await
     }
 
     /// Ends the delivery of the selected notices. Returns whether there were any.
     pub(crate) async fn discard_notice(&self, context: &Context, id: &str) -> Result<bool> {
         let notices = self.collection(context, NOTICES);
-        // An undone notice returns to its accepted state, so that the restore of another collection holds it again.
-        let undone = doc! { "$and": [selected(id), is_undone()] };
-        let release = doc! {
-            "$rename": { "undone_finish": "finished_at" },
-            "$set": { "last_error": "" },
-            "$unset": { "due_ms": "" },
-        };
-        if notices.update_all(undone, release).await? {
+        // An undone notice returns to its accepted state, so that a later restore holds it again.
+        let (undone, update) = release(doc! { "$and": [selected(id), is_undone()] });
+        if notices.update_all(undone, update).await? {
             return Ok(true);
         }
         let update = finish(self.clock.now_unix_ms(), doc! { "discarded": true });

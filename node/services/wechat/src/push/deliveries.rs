@@ -78,6 +78,8 @@ impl Wechat {
             answer: None,
             undone_finish: None,
             restores: None,
+            may_have_writes: false,
+            traced_from_ms: self.traced_from_ms(),
         };
         let result = if !self.collection(context, NOTICES).insert(&notice).await? {
             self.stored_result(context, &notice).await?

@@ -85,7 +85,9 @@ const KINDS = {
   restoreCollection: {
     weight: 3,
     takes: ['env', 'moment', 'collection', 'target'],
-    when: (model, step) => model.live[step.target] && model.isRestorable(step) && model.contentAt(step.env, step.moment)?.collections[step.collection],
+    // With payments, the restore is refused unless the collection's history reaches the moment.
+    when: (model, step) => model.live[step.target] && Object.keys(model.live[step.target].payments).length === 0
+      && model.isRestorable(step) && model.contentAt(step.env, step.moment)?.collections[step.collection],
     run: restore,
     apply(model, { env, moment, collection, target }) {
       model.drop(target, collection);

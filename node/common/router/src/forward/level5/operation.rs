@@ -78,6 +78,8 @@ pub(super) fn wire_answer(answer: &Answer) -> Result<OpReply, String> {
         Answer::Plan(page) => pack(HISTORY, &WirePlan::from(page.clone())),
         Answer::Traces(page) => pack(HISTORY, page),
         Answer::Lags(lags) => pack(HISTORY, lags),
+        Answer::Effects(page) => pack(HISTORY, page),
+        Answer::Reversal(page) => pack(HISTORY, page),
     };
     Ok(OpReply::Described { documents: vec![document?] })
 }
@@ -90,6 +92,8 @@ pub(super) fn plain_answer(request: &Request, documents: &[RawDocumentBuf]) -> R
         Request::Plan { .. } => Answer::Plan(unpack::<WirePlan>(HISTORY, document)?.into()),
         Request::Traces { .. } => Answer::Traces(unpack(HISTORY, document)?),
         Request::Lags { .. } => Answer::Lags(unpack(HISTORY, document)?),
+        Request::Effects(_) => Answer::Effects(unpack(HISTORY, document)?),
+        Request::Reversal(_) => Answer::Reversal(unpack(HISTORY, document)?),
     };
     Ok(OpReply::History(Box::new(answer)))
 }

@@ -1,10 +1,11 @@
-//! Notices whose delivery a restore has undone.
+//! Notices that are undone or interrupted.
 
 use bson::doc;
-use yunbase_base::state::notices::{ALL_UNDONE, Change, PARTLY_UNDONE_MARK, hold, void_attempts};
+use yunbase_base::state::notices::ALL_UNDONE;
 
 use super::holds::ACCEPT;
 use super::*;
+use crate::going_back::states::{Change, hold, void_attempts};
 
 const PAYMENT: &str = "payment/19/n1";
 
@@ -131,17 +132,47 @@ async fn timers_wait_until_undone_notices_are_delivered_or_discarded() {
 }
 
 #[tokio::test]
-async fn only_a_redelivery_repeats_partly_undone_writes() {
-    let (shop, context) = (Shop::delivered().await, context(ENV));
-    for (id, reason) in [(ALL_UNDONE, ""), (PAYMENT, "; 另一个原因")] {
-        shop.restore().await;
-        let explain = doc! { "$set": { "last_error": format!("{PARTLY_UNDONE_MARK}{reason}") } };
-        shop.change((doc! {}, explain)).await;
-        let refusal = shop.wechat.retry_notice(&context, id).await.unwrap_err();
-        assert!(refusal.to_string().contains("RedeliverPayNotice"));
-        assert_eq!(shop.status().await.undone_notices, 1);
-        assert!(shop.wechat.redeliver_notice(&context, id).await.unwrap());
-        shop.attempt(ACCEPT).await;
+async fn a_notice_that_an_earlier_release_held_for_one_collection_is_not_delivered_with_the_others() {
+    let shop = Shop::delivered().await;
+    shop.restore().await;
+    shop.change((doc! {}, doc! { "$set": { "last_error": "only one collection was restored, so" } })).await;
+    assert!(shop.retry_undone().await);
+    shop.attempt(ACCEPT).await;
+    assert_eq!((shop.calls_and_holds().await, shop.status().await.undone_notices), ((1, 1), 0));
+    assert!(shop.wechat.retry_notice(&context(ENV), PAYMENT).await.unwrap());
+    shop.attempt(ACCEPT).await;
+    assert_eq!(shop.calls_and_holds().await, (2, 0));
+}
+
+#[tokio::test]
+async fn a_delivery_is_held_only_if_it_was_interrupted_after_an_effect() {
+    let shop = Shop::new().await;
+    shop.respond(200, paid());
+    shop.notify().await;
+    for effect in [Effect::None, Effect::Repeatable, Effect::Finished] {
+        *shop.function.effect.lock() = Some(effect);
+        assert!(shop.attempt(THROW).await.is_some(), "{effect:?}");
     }
-    assert_eq!(shop.calls_and_holds().await, (3, 0));
+    *shop.function.effect.lock() = Some(Effect::Interrupted);
+    assert_eq!(shop.attempt(THROW).await, None);
+    // The node raises its alert from this status.
+    let expected = PayStatus { undelivered_notices: 1, abandoned_notices: 1, ..PayStatus::default() };
+    assert_eq!(shop.status().await, expected);
+    assert!(!crate::holds_timers(shop.wechat.clone(), ENV.to_owned()).await && !shop.retry_undone().await);
+
+    assert!(shop.wechat.retry_notice(&context(ENV), PAYMENT).await.unwrap());
+    shop.attempt(ACCEPT).await;
+    assert_eq!(shop.status().await, PayStatus::default());
+    let calls = shop.function.calls.lock().clone();
+    assert_ne!(calls[3].request_id, calls[4].request_id);
+}
+
+#[tokio::test]
+async fn a_call_without_an_outcome_is_made_again_under_its_request_id() {
+    let shop = Shop::new().await;
+    shop.notify().await;
+    assert_eq!(shop.attempt(UNDECIDED).await, Some(1000));
+    shop.attempt(ACCEPT).await;
+    let calls = shop.function.calls.lock().clone();
+    assert_eq!(calls[0].request_id, calls[1].request_id);
 }

@@ -3,9 +3,8 @@
 use bson::{Document, doc};
 use clap::Args;
 use serde_json::json;
-use yunbase_base::state::notices::{ALL_UNDONE, PARTLY_UNDONE, PARTLY_UNDONE_MARK};
+use yunbase_base::state::notices::{ALL_UNDONE, LATER_ORDER_MARK};
 use yunbase_client::proto::{DiscardPayNoticeRequest, ListPayNoticesRequest, PayNotice, RetryPayNoticeRequest};
-use yunbase_repository::Restore;
 use yunbase_server_proto::{FinishedPayNotice, GetPayStatusRequest, PayItemRequest, PayPageRequest, RefusedPayNotice};
 
 use super::next_page;
@@ -20,18 +19,18 @@ use crate::users::{Shared, time};
 pub(in crate::users::auth) struct NoticesArgs {
     #[command(flatten)]
     mode: Mode,
-    /// Confirm a --retry after the restore of one collection, which repeats what the callbacks wrote to the others
-    #[arg(long)]
-    yes: bool,
+    /// Accepted for scripts; nothing here asks for a confirmation
+    #[arg(long = "yes", hide = true)]
+    _yes: bool,
 }
 
 #[derive(Debug, Args)]
 #[group(multiple = false)]
 struct Mode {
-    /// Deliver this notice now, or with `undone` all whose delivery a restore has undone
+    /// Deliver this notice now, or with `undone` all that a restore or an undo has taken back
     #[arg(long, value_name = "ID")]
     retry: Option<String>,
-    /// Stop delivering this notice, or with `undone` all whose delivery a restore has undone
+    /// Stop delivering this notice, or with `undone` all that a restore or an undo has taken back
     #[arg(long, value_name = "ID")]
     discard: Option<String>,
     /// Print the notices that the cluster has refused
@@ -51,7 +50,7 @@ struct Mode {
 pub(super) async fn run(
     target: &Environment,
     shared: &Shared,
-    NoticesArgs { mode: args, yes }: NoticesArgs,
+    NoticesArgs { mode: args, .. }: NoticesArgs,
 ) -> Result<(), CliError> {
     let (mut service, env) = (Connection::of(&target.cluster).await?, target.env.clone());
     let (verb, state, id) = match (&args.retry, &args.discard, &args.acknowledge, &args.redeliver) {
@@ -69,29 +68,27 @@ pub(super) async fn run(
     };
     let is_all = id == ALL_UNDONE && state == "undelivered";
     let action = match is_all {
-        true => format!("{verb} all notices that a restore has undone"),
+        true => format!("{verb} all notices that a restore or an undo has taken back"),
         false => format!("{verb} the notice {id}"),
     };
-    let mut is_repetition = args.redeliver.is_some();
     if args.retry.is_some() {
         let mut held = list(&mut service, &env, &args).await?;
         held.retain(|row| {
             row.get_bool("abandoned").unwrap_or(false) && (is_all || row.get_str("id").is_ok_and(|own| own == id))
         });
         warn_of_later_orders(&held);
-        is_repetition = check_repetitions(&held, yes || shared.dry_run)?;
     }
     if shared.only_say(target, &action) {
         return Ok(());
     }
-    let found = if args.retry.is_some() && !is_repetition {
+    let found = if args.retry.is_some() {
         let id = id.clone();
         let request = RetryPayNoticeRequest { env, id };
         service.retry_pay_notice(request).await?.found
     } else if args.acknowledge.is_some() {
         let id = id.clone();
         service.acknowledge_pay_refusal(PayItemRequest { env, id }).await?.found
-    } else if is_repetition {
+    } else if args.redeliver.is_some() {
         let id = id.clone();
         let request = PayItemRequest { env, id };
         service.redeliver_pay_notice(request).await?.found
@@ -102,7 +99,7 @@ pub(super) async fn run(
     };
     if !found {
         let message = match is_all {
-            true => "no notice is held because of a restore".to_owned(),
+            true => "no notice is held because of a restore or an undo".to_owned(),
             false => format!("no {state} notice has the id {id}"),
         };
         return Err(CliError::new(Exit::NotFound, message));
@@ -144,26 +141,9 @@ fn held_for<'a>(rows: &'a [Document], mark: &str) -> Vec<&'a str> {
         .collect()
 }
 
-/// Warns of the notices whose writes were undone only in part. Their delivery needs a confirmation.
-/// Returns whether it has one, which the node takes in the form of a redelivery.
-fn check_repetitions(rows: &[Document], is_confirmed: bool) -> Result<bool, CliError> {
-    let numbers = held_for(rows, PARTLY_UNDONE_MARK);
-    if numbers.is_empty() {
-        return Ok(false);
-    }
-    print_warning(format_args!("{PARTLY_UNDONE}; this concerns the orders {}", numbers.join(", ")));
-    match is_confirmed {
-        true => Ok(true),
-        false => Err(CliError::new(
-            Exit::Unsafe,
-            "nothing was delivered; add --yes once each collection that the callbacks or their triggers write is restored",
-        )),
-    }
-}
-
 /// A function that finds no order usually accepts the notice all the same.
 fn warn_of_later_orders(rows: &[Document]) {
-    let numbers = held_for(rows, Restore::LATER_ORDER_MARK);
+    let numbers = held_for(rows, LATER_ORDER_MARK);
     if !numbers.is_empty() {
         print_warning(format_args!(
             "these paid orders were placed after the restored moment; if the app no longer has one, enter it again and --redeliver its notice, or refund it: {}",
@@ -182,7 +162,7 @@ async fn warn_of_other_lists(service: &mut Connection, env: String) {
     }
     for (count, what, command) in [
         (status.refused_notices, "recently refused notices", "notices --refused"),
-        (status.undone_notices, "notices undone by a restore", "notices --retry undone"),
+        (status.undone_notices, "notices taken back by a restore or an undo", "notices --retry undone"),
         (status.overdue_lookups, "overdue lookups", "orders"),
         (status.failing_lookups, "failing lookups", "orders"),
     ] {

@@ -2,7 +2,7 @@ import { useTranslation } from 'react-i18next';
 import { ErrorNote, Note } from '@/ui/notes';
 import { Progress } from '@/ui/Progress';
 import { Conflicts } from './Conflicts';
-import { Counts, OtherCollections } from './Summary';
+import { Counts, HeldNotices, OtherCollections } from './Summary';
 import { conflictCount, examined } from './tally';
 import styles from './undo.module.css';
 import type { Pass } from './usePass';
@@ -29,6 +29,7 @@ export function Outcome({ pass: { tally, state, error }, expected }: { pass: Pas
       {state === 'done' && (
         <>
           <OtherCollections tally={tally} />
+          <HeldNotices tally={tally} />
           <Conflicts tally={tally} />
         </>
       )}

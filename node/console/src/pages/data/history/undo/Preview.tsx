@@ -5,7 +5,7 @@ import { Note } from '@/ui/notes';
 import { Text } from '@/ui/Text';
 import { Reach } from '../Reach';
 import { Conflicts } from './Conflicts';
-import { Counts, OtherCollections } from './Summary';
+import { Counts, HeldNotices, OtherCollections } from './Summary';
 import { examined, runsTriggers, type Tally } from './tally';
 import styles from './undo.module.css';
 
@@ -51,6 +51,7 @@ export function Preview({ tally, triggers, onTriggers, onCounter }: PreviewProps
         </Note>
       )}
       <OtherCollections tally={tally} />
+      <HeldNotices tally={tally} />
       <Conflicts tally={tally}>
         {tally.numericFields.length > 0 && (
           <Note>

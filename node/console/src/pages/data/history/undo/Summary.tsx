@@ -48,3 +48,10 @@ export function OtherCollections({ tally: { otherCollections } }: { tally: Tally
     </Note>
   );
 }
+
+export function HeldNotices({ tally: { heldNotices } }: { tally: Tally }) {
+  const { t } = useTranslation('history');
+  const format = useFormat();
+  if (!heldNotices.length) return null;
+  return <Note tone="warn">{t('tally.heldNotices', { number: format.number(heldNotices.length) })}</Note>;
+}

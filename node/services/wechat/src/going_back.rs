@@ -1,0 +1,157 @@
+//! The rule for payments and refunds when an app's data goes back: by an undo, a restore or a recovery.
+//!
+//! Money does not go back, and neither do the records of this crate. So that the app neither loses nor repeats a payment:
+//!
+//! * A notice that loses all its writes is *undone*. It is held until an operator delivers it again, and timers wait for it.
+//! * Going back is refused if a notice would lose only some of its writes. Where it is too late for that, the notice is
+//!   *interrupted*: an operator must inspect it, and timers do not wait.
+//! * A refund that the app may forget counts as unanswered, so the same refund is refused under another number.
+//! * The payment of an open order that the app may lose is held.
+//!
+//! Every step can be repeated.
+
+mod deliveries;
+mod restore;
+pub(crate) mod states;
+mod undo;
+mod verdict;
+
+use bson::{DateTime, Document, doc};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
+use yunbase_base::functions::results::RUNS;
+use yunbase_base::system_store::{Scope, SystemStore, or_empty, raw};
+use yunbase_docdb_core::fence::TOKEN;
+use yunbase_docdb_core::history::CAUSES_LEVEL;
+use yunbase_docdb_core::manage::owner_of;
+use yunbase_docdb_core::op::{Op, UpdateOp};
+
+pub(crate) use self::deliveries::effects;
+use self::states::Change;
+pub use self::undo::UndoneMoney;
+use self::verdict::{Findings, Obstacle};
+use crate::records::{ABANDONED_MS, NOTICES, ORDERS, REFUNDS};
+
+/// Allows for the clocks of other nodes, and for a pushed message, whose first attempt starts before it is due.
+const CLOCK_MARGIN_MS: i64 = 60_000;
+/// The notices of one update.
+const IDS_AT_ONCE: usize = 500;
+/// The notices that a refusal names.
+const IDS_SHOWN: usize = 10;
+
+type Result<T> = std::result::Result<T, Failure>;
+
+/// The records of payments in an environment, or in the area of its restore.
+pub struct GoingBack {
+    /// Reaches the documents.
+    pub store: SystemStore,
+    /// Whose records.
+    pub scope: Scope,
+    /// This node's view of the cluster.
+    pub map: SharedMap,
+    /// The present time.
+    pub now_ms: i64,
+}
+
+impl GoingBack {
+    fn knows_causes(&self) -> bool {
+        self.map.lifecycle().level() >= CAUSES_LEVEL
+    }
+
+    async fn has_any(&self, collection: &str, filter: Document) -> Result<bool> {
+        let first = self.store.page::<Document>(&self.scope, collection, filter, &[], Vec::new(), 1);
+        Ok(!first.await?.records.is_empty())
+    }
+
+    async fn change(&self, collection: &str, (filter, update): Change) -> Result<()> {
+        let op = Op::Update {
+            collection: collection.to_owned(),
+            update: UpdateOp { filter: raw(&filter)?, update: raw(&update)?, multi: true, ..UpdateOp::default() },
+        };
+        or_empty(self.store.run(&self.scope, op).await.map(drop))
+    }
+
+    async fn change_notices(&self, ids: &[String], change: impl Fn(Document) -> Change + Send) -> Result<()> {
+        for ids in ids.chunks(IDS_AT_ONCE) {
+            let change = change(doc! { "_id": { "$in": ids } });
+            self.change(NOTICES, change).await?;
+        }
+        Ok(())
+    }
+
+    /// Selects the times after `at_ms`. A record from the future was written under a wrong clock, and may well be older.
+    fn after(&self, at_ms: i64) -> Document {
+        let [from, until] = [at_ms, self.now_ms + CLOCK_MARGIN_MS].map(DateTime::from_millis);
+        doc! { "$gt": from, "$lte": until }
+    }
+
+    /// Marks the refunds that the app may have stored after `at_ms`. With this time, their refusal does not end after a day.
+    async fn mark_refunds(&self, at_ms: i64) -> Result<()> {
+        let mut periods = vec![doc! { "requested_at": self.after(at_ms) }];
+        // The records of an area go to a recovered or copied environment, which looks up each earlier order anyway.
+        if owner_of(&self.scope.env).is_none() {
+            let requested_at = doc! { "$lte": DateTime::from_millis(at_ms) };
+            periods.push(doc! { "requested_at": requested_at, "stored_by_ms": { "$gt": at_ms } });
+        }
+        // A refund that WeChat Pay has not confirmed is unanswered already.
+        let filter = doc! {
+            "$or": periods,
+            "refund_id": { "$ne": "" },
+            "unanswered_at_ms": { "$ne": ABANDONED_MS },
+        };
+        self.change(REFUNDS, (filter, doc! { "$set": { "unanswered_at_ms": ABANDONED_MS } })).await
+    }
+
+    async fn mark_orders(&self, mut filter: Document) -> Result<()> {
+        filter.insert("may_be_lost", doc! { "$ne": true });
+        self.change(ORDERS, (filter, doc! { "$set": { "may_be_lost": true } })).await
+    }
+
+    /// Holds the notices of `findings`. Running attempts are voided first, so that none finishes unseen between the updates.
+    async fn hold(&self, findings: &Findings) -> Result<()> {
+        let undone = Vec::from_iter(findings.undone.iter().cloned());
+        self.change_notices(&undone, |ids| states::undo_attempt(ids, self.now_ms)).await?;
+        self.change_notices(&undone, states::hold).await?;
+        let partly = Vec::from_iter(findings.partly.keys().chain(&findings.unfinished).cloned());
+        self.change_notices(&partly, |ids| states::interrupt(ids, states::PARTLY_UNDONE)).await?;
+        match undone.is_empty() {
+            true => Ok(()),
+            false => self.stop_timers().await,
+        }
+    }
+
+    /// Timers wait for undone notices, but one that is running already could still cancel their orders. Without the token in its
+    /// record, the database refuses its writes.
+    async fn stop_timers(&self) -> Result<()> {
+        let running = doc! {
+            "_id": { "$gte": "system/", "$lt": "system0", "$regex": "^system/[^/]+/timer:" },
+            "outcome": null,
+        };
+        self.change(RUNS, (running, doc! { "$unset": { TOKEN: "" } })).await
+    }
+
+    /// Refuses `action`, such as "the undo", if an accepted notice would be neither kept nor undone.
+    fn refuse(&self, action: &str, findings: &Findings) -> Result<()> {
+        let Some(obstacle) = findings.partly.values().min() else {
+            return Ok(());
+        };
+        let ids = findings.partly.iter().filter(|(_, own)| *own == obstacle).map(|(id, _)| id.as_str());
+        let mut ids: Vec<&str> = ids.collect();
+        let count = ids.len();
+        if count > IDS_SHOWN {
+            ids.truncate(IDS_SHOWN);
+            ids.push("…");
+        }
+        Err(self.refusal(action, &format!("payment notices ({count}: {})", ids.join(", ")), *obstacle))
+    }
+
+    fn refusal(&self, action: &str, notices: &str, obstacle: Obstacle) -> Failure {
+        let (env, problem) = (&self.scope.env, obstacle.problem());
+        let message = format!(
+            "{action} is refused, because {notices} {problem}; restore the whole environment with `yunbase backup restore --env {env} --at TIME`, or restore a copy with `--as NEW` and take the documents from it"
+        );
+        Failure::new(ErrorCode::OperationFail, message, Retry::Never).with_kind(FailureKind::SplitsPayments)
+    }
+}

@@ -1,0 +1,149 @@
+//! Reads the notices whose functions may have written the changes that are taken back, and what they wrote.
+
+use bson::{DateTime, Document, doc};
+use serde::Deserialize;
+use serde_json::Value;
+use yunbase_base::system_store::{Scope, SystemStore};
+use yunbase_docdb_core::history::{Cause, Effects, Request, Trace, word};
+
+use super::states::{financial, is_due};
+use super::verdict::{Findings, Obstacle, Step};
+use super::{GoingBack, Result};
+use crate::records::{ABANDONED_MS, NOTICES};
+
+/// The notices of one request.
+const PAGE: usize = 200;
+/// Most notices in memory.
+const DELIVERIES_MAX: usize = 200_000;
+
+#[derive(Deserialize)]
+struct Stored {
+    #[serde(rename = "_id")]
+    id: String,
+    out_trade_no: String,
+    out_refund_no: String,
+    function: String,
+    event: String,
+    received_at_ms: i64,
+    finished_at: Option<DateTime>,
+    undone_finish: Option<DateTime>,
+    due_ms: Option<i64>,
+    traced_from_ms: Option<i64>,
+    #[serde(default)]
+    undone_by: Vec<i64>,
+}
+
+/// A notice that a function has accepted, or may be handling.
+#[derive(Default)]
+pub(super) struct Delivery {
+    pub(super) id: String,
+    /// The origin of its function's own writes.
+    pub(super) origin: String,
+    /// The [`word`] of the number of its payment or refund.
+    pub(super) number: u64,
+    /// Those of all the values by which its function can find a document.
+    pub(super) keys: Vec<u64>,
+    pub(super) received_at_ms: i64,
+    /// When it was accepted; `None` while it is being delivered.
+    pub(super) accepted_at_ms: Option<i64>,
+    /// Whether it is undone already.
+    pub(super) is_held: bool,
+    /// The undos that have taken back its writes.
+    pub(super) undone_by: Vec<u64>,
+    pub(super) traced_from_ms: Option<i64>,
+    /// What it wrote, once that has been read.
+    pub(super) trace: Option<Trace>,
+    /// Whether the history has all of that.
+    pub(super) is_known: bool,
+}
+
+impl From<Stored> for Delivery {
+    fn from(notice: Stored) -> Self {
+        let event: Value = serde_json::from_str(&notice.event).unwrap_or_default();
+        let number = match notice.out_refund_no.is_empty() {
+            // The event of a virtual payment has the number, and its record the kind of the message.
+            true => event["OutTradeNo"].as_str().unwrap_or(&notice.out_trade_no),
+            false => &notice.out_refund_no,
+        };
+        let members = [&event["attach"], &event["transactionId"], &event["userInfo"]["openId"], &event["OpenId"]];
+        let keys = members.into_iter().filter_map(Value::as_str).chain([number, &notice.out_trade_no]);
+        let is_held = notice.due_ms == Some(ABANDONED_MS);
+        let accepted_at = notice.finished_at.or(notice.undone_finish.filter(|_| is_held));
+        Self {
+            origin: format!("function:{}", notice.function),
+            number: word(number),
+            keys: keys.filter(|key| !key.is_empty()).map(word).collect(),
+            id: notice.id,
+            received_at_ms: notice.received_at_ms,
+            accepted_at_ms: accepted_at.map(DateTime::timestamp_millis),
+            is_held,
+            undone_by: notice.undone_by.into_iter().map(i64::cast_unsigned).collect(),
+            traced_from_ms: notice.traced_from_ms,
+            trace: None,
+            is_known: false,
+        }
+    }
+}
+
+/// What the notices `ids` have led to.
+pub(crate) async fn effects(store: &SystemStore, scope: &Scope, ids: &[&str]) -> Result<Effects> {
+    let causes = ids.iter().map(|id| Cause::of_notice(id)).collect();
+    Ok(store.run(scope, Request::Effects(causes).into_op(NOTICES)).await?.try_into()?)
+}
+
+impl GoingBack {
+    /// The notices that are being delivered, or were accepted from `from_ms` on, and those that `others` selects.
+    pub(super) async fn deliveries(&self, from_ms: i64, others: Option<Document>) -> Result<Vec<Delivery>> {
+        let since = doc! { "$gte": DateTime::from_millis(from_ms) };
+        let mut states = vec![is_due(), doc! { "finished_at": &since }, doc! { "undone_finish": since }];
+        states.extend(others);
+        let filter = doc! { "$and": [{ "$or": states }, financial()], "discarded": { "$ne": true } };
+        let (mut found, mut after) = (Vec::new(), Vec::new());
+        loop {
+            let page = self.store.page::<Stored>(&self.scope, NOTICES, filter.clone(), &[], after, PAGE).await?;
+            found.extend(page.records.into_iter().map(Delivery::from));
+            if found.len() > DELIVERIES_MAX {
+                let notices = format!("more than {DELIVERIES_MAX} payment notices");
+                return Err(self.refusal("going back so far", &notices, Obstacle::Unknown));
+            }
+            if page.next.is_empty() {
+                return Ok(found);
+            }
+            after = page.next;
+        }
+    }
+
+    /// Reads the writes of those `deliveries` that are wanted, unless it has done so before.
+    pub(super) async fn trace(
+        &self,
+        deliveries: &mut [Delivery],
+        is_wanted: impl Fn(&Delivery) -> bool + Send,
+    ) -> Result<()> {
+        // A restored collection has no earlier history.
+        let restored_ms = self.map.lifecycle().restored.get(&self.scope.env).map_or(0, |last| last.at_ms);
+        let mut wanted: Vec<_> = deliveries.iter_mut().filter(|one| one.trace.is_none() && is_wanted(one)).collect();
+        for part in wanted.chunks_mut(PAGE) {
+            let ids: Vec<&str> = part.iter().map(|one| one.id.as_str()).collect();
+            let Effects { since_ms, traces } = effects(&self.store, &self.scope, &ids).await?;
+            for (one, trace) in part.iter_mut().zip(traces) {
+                one.is_known = !trace.is_cut && one.traced_from_ms >= Some(since_ms.max(restored_ms));
+                one.trace = Some(trace);
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds what `step` does to `deliveries`.
+    pub(super) async fn judge(
+        &self,
+        step: &Step<'_>,
+        deliveries: &mut [Delivery],
+        findings: &mut Findings,
+    ) -> Result<()> {
+        self.trace(deliveries, |one| step.may_concern(one)).await?;
+        for one in deliveries.iter().filter(|one| step.may_concern(one)) {
+            findings.add(one, step.verdict(one));
+        }
+        Ok(())
+    }
+}

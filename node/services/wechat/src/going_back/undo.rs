@@ -1,0 +1,208 @@
+//! Applies the rule to an undo, page by page. Notices are held before their documents change, so an undo that is interrupted
+//! loses none.
+
+use std::collections::BTreeSet;
+
+use bson::{DateTime, Document, doc};
+use yunbase_base::functions::limits::TIMEOUT_S_MAX;
+use yunbase_base::mutant;
+use yunbase_docdb_core::history::{
+    Extent, Kind, Plan, Request, Reversal, ReversedDocument, Selection, Undo, Write, word,
+};
+
+use super::deliveries::Delivery;
+use super::verdict::{Findings, Obstacle, Reach, Step, Verdict};
+use super::{GoingBack, IDS_AT_ONCE, Result};
+use crate::records::{NOTICES, ORDERS, Order, REFUNDS};
+
+/// How long after the acceptance of a notice the writes of its triggers are looked for.
+pub(super) const TRIGGER_DELAY_MS_MAX: i64 = 3_600_000;
+const ACTION: &str = "the undo";
+
+/// What one part of an undo does to payments and refunds.
+pub struct UndoneMoney<'a> {
+    records: GoingBack,
+    collection: &'a str,
+    undo: &'a Undo,
+    is_preview: bool,
+    /// Whether the environment has any record of a payment; `None` before the first page.
+    has_payments: Option<bool>,
+    /// Those that can concern changes from `loaded_from_ms` on.
+    deliveries: Vec<Delivery>,
+    loaded_from_ms: i64,
+    /// The refunds after this time are marked.
+    marked_after_ms: i64,
+    /// The documents of the pages so far. The time of a part bounds them.
+    reversed: Vec<ReversedDocument>,
+    held: BTreeSet<String>,
+}
+
+/// Whether the undo is meant to revert `write`. If a conflict then keeps it, the check before the next delivery finds it.
+fn selects(undo: &Undo, write: &Write) -> bool {
+    let is_selected = match &undo.selection {
+        Selection::Operations(ids) => ids.contains(&write.operation),
+        Selection::Period { origin, since_ms, until_ms } => {
+            (origin == "function" || *origin == write.origin) && (*since_ms..=*until_ms).contains(&write.at_ms)
+        }
+    };
+    is_selected && undo.fields.is_empty() && (undo.removes_inserted || write.fields != [""])
+}
+
+impl<'a> UndoneMoney<'a> {
+    /// A preview changes nothing, but is refused in the same cases.
+    pub fn new(records: GoingBack, collection: &'a str, undo: &'a Undo, is_preview: bool) -> Self {
+        Self {
+            records,
+            collection,
+            undo,
+            is_preview,
+            has_payments: mutant::has("no-undo-hold").then_some(false),
+            deliveries: Vec::new(),
+            loaded_from_ms: i64::MAX,
+            marked_after_ms: i64::MAX,
+            reversed: Vec::new(),
+            held: BTreeSet::new(),
+        }
+    }
+
+    async fn has_payments(&mut self) -> Result<bool> {
+        if self.has_payments.is_none() {
+            let mut has_any = false;
+            for collection in [ORDERS, NOTICES, REFUNDS] {
+                has_any = has_any || self.records.has_any(collection, doc! {}).await?;
+            }
+            self.has_payments = Some(has_any);
+        }
+        Ok(self.has_payments == Some(true))
+    }
+
+    /// Refuses a page, or holds and marks what it takes back. `is_only` is whether the undo has no other page.
+    pub async fn before(&mut self, plan: &Plan, is_only: bool) -> Result<()> {
+        if plan.candidates.is_empty() || !self.has_payments().await? {
+            return Ok(());
+        }
+        if !self.records.knows_causes() {
+            return self.assume_split(plan).await;
+        }
+        let extent = Extent::Planned { candidates: plan.candidates.clone(), fields: self.undo.fields.clone() };
+        let read = Request::Reversal(extent).into_op(self.collection);
+        let Reversal { documents, .. } = self.records.store.run(&self.records.scope, read).await?.try_into()?;
+        let Some(first_ms) = documents.iter().flat_map(|one| &one.changes).map(|change| change.at_ms).min() else {
+            return Ok(());
+        };
+        if first_ms < self.loaded_from_ms {
+            // Later pages seldom begin much earlier.
+            self.loaded_from_ms = first_ms - TRIGGER_DELAY_MS_MAX;
+            let (from_ms, undone) = (first_ms - 2 * TRIGGER_DELAY_MS_MAX, doc! { "undone_by": { "$exists": true } });
+            self.deliveries = self.records.deliveries(from_ms, Some(undone)).await?;
+        }
+        let mut deliveries = std::mem::take(&mut self.deliveries);
+        let findings = self.judge(&documents, is_only, &mut deliveries).await?;
+        self.deliveries = deliveries;
+        self.records.refuse(ACTION, &findings)?;
+        if !self.is_preview {
+            self.hold(&findings, &self.deliveries).await?;
+            self.mark_refunds(first_ms).await?;
+            self.mark_removed_orders(&documents, first_ms).await?;
+            self.reversed.extend(documents);
+        }
+        self.held.extend(findings.undone.into_iter().chain(findings.unfinished));
+        Ok(())
+    }
+
+    /// Does the same for what was paid or refunded while the pages were written. Returns the notices that the part holds.
+    pub async fn finish(mut self) -> Result<Vec<String>> {
+        if !self.reversed.is_empty() {
+            let mut deliveries = self.records.deliveries(self.records.now_ms, None).await?;
+            deliveries.retain(|one| !self.held.contains(&one.id));
+            let findings = self.judge(&self.reversed, true, &mut deliveries).await?;
+            self.hold(&findings, &deliveries).await?;
+            self.records.mark_refunds(self.marked_after_ms).await?;
+            self.held.extend(findings.undone.into_iter().chain(findings.unfinished).chain(findings.partly.into_keys()));
+        }
+        Ok(self.held.into_iter().collect())
+    }
+
+    async fn judge(
+        &self,
+        documents: &[ReversedDocument],
+        is_only: bool,
+        deliveries: &mut [Delivery],
+    ) -> Result<Findings> {
+        let undo = self.undo;
+        let reach = Reach {
+            collection: self.collection,
+            is_selected: &|write| !is_only && selects(undo, write),
+            overwrites_except: undo.resolutions.overwrites.then_some(&undo.resolutions.counters[..]),
+        };
+        let mut findings = Findings::default();
+        self.records.judge(&Step::new(reach, documents), deliveries, &mut findings).await?;
+        Ok(findings)
+    }
+
+    async fn hold(&self, findings: &Findings, deliveries: &[Delivery]) -> Result<()> {
+        let has_writes = |one: &&Delivery| one.trace.as_ref().is_some_and(|trace| !trace.writes.is_empty());
+        let reverted = deliveries.iter().filter(|one| findings.undone.contains(&one.id)).filter(has_writes);
+        let ids: Vec<String> = reverted.map(|one| one.id.clone()).collect();
+        let update = doc! { "$addToSet": { "undone_by": self.undo.operation.cast_signed() } };
+        self.records.change_notices(&ids, |ids| (ids, update.clone())).await?;
+        self.records.hold(findings).await
+    }
+
+    async fn mark_refunds(&mut self, first_ms: i64) -> Result<()> {
+        if first_ms <= self.marked_after_ms {
+            self.marked_after_ms = first_ms - 1;
+            self.records.mark_refunds(self.marked_after_ms).await?;
+        }
+        Ok(())
+    }
+
+    /// Marks the open orders whose numbers are in documents that the undo removes.
+    async fn mark_removed_orders(&self, documents: &[ReversedDocument], first_ms: i64) -> Result<()> {
+        let removed = documents.iter().filter(|one| one.changes.first().is_some_and(|it| it.kind == Kind::Insert));
+        let words: BTreeSet<u64> = removed.flat_map(|one| &one.words).copied().collect();
+        if words.is_empty() {
+            return Ok(());
+        }
+        // A checkout may store its order after it has placed it.
+        let since = DateTime::from_millis(first_ms - i64::from(TIMEOUT_S_MAX) * 1000);
+        let mut open = payments(doc! { "$gte": since });
+        open.insert("reported", doc! { "$size": 0 });
+        let (records, mut after) = (&self.records, Vec::new());
+        loop {
+            let page = records.store.page::<Order>(&records.scope, ORDERS, open.clone(), &[], after, IDS_AT_ONCE);
+            let page = page.await?;
+            let is_removed = |id: &String| id.splitn(5, '/').last().is_some_and(|number| words.contains(&word(number)));
+            let ids: Vec<String> = page.records.into_iter().map(|order| order.id).filter(is_removed).collect();
+            if !ids.is_empty() {
+                records.mark_orders(doc! { "_id": { "$in": ids } }).await?;
+            }
+            if page.next.is_empty() {
+                return Ok(());
+            }
+            after = page.next;
+        }
+    }
+
+    /// Until an upgrade is complete, the history does not say which call wrote what.
+    async fn assume_split(&mut self, plan: &Plan) -> Result<()> {
+        let first_ms = match &self.undo.selection {
+            Selection::Period { since_ms, .. } => *since_ms,
+            Selection::Operations(_) => plan.since_ms,
+        };
+        let mut findings = Findings::default();
+        for one in self.records.deliveries(first_ms, None).await? {
+            findings.add(&one, Verdict::Partly(Obstacle::Unknown));
+        }
+        self.records.refuse("until the upgrade is finalized, the undo", &findings)?;
+        match self.is_preview {
+            true => Ok(()),
+            false => self.mark_refunds(first_ms).await,
+        }
+    }
+}
+
+/// The filter for the records of payments whose time meets the condition `placed_at`.
+pub(super) fn payments(placed_at: Document) -> Document {
+    doc! { "placed_at": placed_at, "_id": { "$gte": "payment/", "$lt": "payment0" } }
+}
