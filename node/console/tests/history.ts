@@ -37,6 +37,8 @@ const change = ({ id, origin, onBehalf, firstMs }: HistoryOperation, some: Parti
   atMs: firstMs,
   kind: 'update',
   isUndone: false,
+  cutFields: [],
+  partialArrays: [],
   ...some,
 });
 

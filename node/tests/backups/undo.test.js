@@ -28,7 +28,7 @@ const updateAll = (collection, fields) => cli('db', 'update', collection, '{}', 
 const newest = (collection, ...flags) => rows('db', 'history', collection, ...flags)[0];
 
 test.before(() => {
-  for (const name of ['sales', 'orders', 'credits', 'addresses']) cli('db', 'collection', 'create', name);
+  for (const name of ['sales', 'orders', 'credits', 'addresses', 'seats', 'album']) cli('db', 'collection', 'create', name);
   deploy(FUNCTIONS);
   const file = path.join(folderOf({}), 'goods.jsonl');
   writeFileSync(file, Array.from({ length: GOODS }, (_, n) => `${JSON.stringify({ _id: `g${n}`, price: 10, stock: 50 })}\n`).join(''));
@@ -64,6 +64,32 @@ test('a wrong price and stock are undone, and a later sale stays', async () => {
   assert.deepEqual(find('goods', { stock: { $ne: 50 } }), [{ _id: 'g1', price: 10, stock: 47, sold: 3 }, { _id: 'g7', price: 10, stock: 49, sold: 1 }]);
   assert.deepEqual([newest('goods').operation, newest('goods').origin], [operation, 'undo']);
   assert.match(cli('audit', '--env', dev.env, '--action', 'data.undo'), new RegExp(`undo ${operation} wrote 1 documents`));
+});
+
+test('a counter that was corrected by hand stays as it is', () => {
+  cli('db', 'insert', 'seats', '{"_id": "hall", "left": 120}');
+  updateAll('seats', { left: 0 });
+  const { operation } = newest('seats');
+  updateAll('seats', { left: 120 });
+  const { status, stderr } = refusal('db', 'undo', 'seats', '--operation', operation, '--counter', 'left', '--yes');
+  assert.deepEqual([status, find('seats')], [5, [{ _id: 'hall', left: 120 }]]);
+  assert.match(stderr, /corrected: /);
+});
+
+test('a listing cuts long values, and has only the new element of a large array', () => {
+  const file = path.join(folderOf({}), 'album.jsonl');
+  const likes = Array.from({ length: 1000 }, (_, n) => `user-${n}`);
+  for (const bytes of [1_500_000, 3_000_000]) {
+    writeFileSync(file, JSON.stringify({ _id: 'trip', photo: 'x'.repeat(bytes), likes }));
+    cli('db', 'import', 'album', file, '--conflict', 'replace');
+  }
+  cli('db', 'update', 'album', '{"_id": "trip"}', '{"$push": {"likes": "mei"}}');
+  const [liked, grown, added] = rows('db', 'history', 'album', 'trip');
+  assert.deepEqual([liked.before, liked.after, liked.partial_arrays], [{ likes: [] }, { likes: ['mei'] }, ['likes']]);
+  assert.deepEqual([grown.after, grown.cut, added.change], [{ photo: 'x'.repeat(1024) }, ['photo'], 'insert']);
+  for (const { operation } of [liked, grown]) cli('db', 'undo', 'album', '--operation', operation, '--yes');
+  const sizes = [{ $project: { _id: 0, likes: { $size: '$likes' }, photo: { $strLenBytes: '$photo' } } }];
+  assert.deepEqual(rows('db', 'aggregate', 'album', JSON.stringify(sizes)), [{ likes: 1000, photo: 1_500_000 }]);
 });
 
 test('an undo runs a trigger only if told to, so a wallet is credited once', async () => {

@@ -1859,6 +1859,10 @@ export interface HistoryChange {
   after?: BsonDocument | undefined;
   /** An undo has reverted it, or some of its fields. */
   isUndone: boolean;
+  /** In a change above 1 MiB: the fields whose values are cut, or whose last members are omitted. An empty name stands for the document. */
+  cutFields: string[];
+  /** The large arrays of which `before` has only the removed elements, and `after` only the added ones. */
+  partialArrays: string[];
 }
 
 /** All changes of one bulk write, import, call of a function or undo in one collection. */
@@ -4266,7 +4270,7 @@ export interface TryRulesResponse {
 export interface UndoConflict {
   /** `{"_id": ...}` */
   document?: BsonDocument | undefined;
-  /** `changed`, `removed` or `recreated` by another write; `duplicate` in a unique index; `refused` by the schema or a limit; `too_many` changes; a `negative` counter; `erased` values; a field `enclosed` in an object that was written whole. */
+  /** `changed`, `removed` or `recreated` by another write; `duplicate` in a unique index; `refused` by the schema or a limit; `too_many` changes; a `negative` counter, or one that an operator or a key may have `corrected`; `erased` values; a field `enclosed` in an object that was written whole. */
   reason: string;
   /** The first field in conflict, if known. */
   field: string;
@@ -4289,7 +4293,7 @@ export interface UndoRequest {
   filter?: BsonDocument | undefined;
   /** Also removes the documents that the changes inserted. */
   removeInserted?: boolean | undefined;
-  /** These numbers keep what other writes have added or subtracted since. */
+  /** These numbers keep what functions and users have added or subtracted since. */
   counters?: string[] | undefined;
   /** Puts back fields that other writes have changed since, instead of reporting conflicts. */
   overwrite?: boolean | undefined;

@@ -1,6 +1,6 @@
 // An owner's mistake and its undo, while the shop goes on selling.
 import type { BsonDocument } from '../../src/api/types.ts';
-import { addOperator, apiOf, type Call, newName } from '../api.ts';
+import { apiOf, type Call, newName } from '../api.ts';
 import { expect, signIn, test } from '../console.ts';
 import { replaceText } from '../editor.ts';
 import { cluster } from '../environment.ts';
@@ -40,9 +40,12 @@ test('a wrong price is traced to its update and repaired, and a sale in between 
   await page.getByRole('button', { name: 'Update documents' }).click();
   await expect(page.getByText('Updated 1,200 documents.')).toBeVisible();
 
-  const cashier = await addOperator(call, 'developer');
-  const sale = { collection, filter: { _id: 'assam' }, update: { $inc: { stock: -2 } } };
-  await (await apiOf(cashier))('Data/Execute', { env, update: sale });
+  const cashier = newName('cashier');
+  const text = `const cloud = require('wx-server-sdk'); cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV }); const db = cloud.database();
+    exports.main = () => db.collection('${collection}').doc('assam').update({ data: { stock: db.command.inc(-2) } });`;
+  const manifest = { path: 'package.json', text: '{"dependencies": {"wx-server-sdk": "^4.0.0"}}' };
+  await call('Functions/DeploySource', { env, name: cashier, files: [{ path: 'index.js', text }, manifest], base: 0 });
+  await call('Functions/Invoke', { env, name: cashier, event: {} });
 
   await page.reload();
   const row = page.getByRole('grid').getByRole('row', { name: /assam/ });
@@ -51,7 +54,7 @@ test('a wrong price is traced to its update and repaired, and a sale in between 
   await page.getByRole('radio', { name: 'History' }).check();
   const changes = page.getByRole('list', { name: 'Changes of the document' }).locator('> li');
   await expect(changes).toHaveCount(3);
-  await expect(changes.first()).toContainText(cashier.username);
+  await expect(changes.first()).toContainText(cashier);
   await expect(changes.nth(1).getByRole('row', { name: /price/ }).getByRole('cell')).toHaveText(['12.5', '1']);
   await page.keyboard.press('Escape');
 

@@ -6,7 +6,7 @@ const { FUTURE_ENV } = require('../release-0.2.0/content');
 const { cli, execute, rpc } = require('../release-0.2.0/operator');
 const { recoveryFileIn } = require('../release-0.4.0/recovery');
 const previous = require('../release-0.5.0/checks');
-const { PRICES } = require('./content');
+const { MISTAKE, PRICES } = require('./content');
 
 /** @typedef {import('../release-0.3.0/checks').Checks} Checks */
 
@@ -26,10 +26,14 @@ const history = {
   'the history has its operations, and two of them are undone': async ({ operations }) => {
     assert.deepEqual((await rpc('History/ListOperations', { env: FUTURE_ENV, collection: 'prices' })).operations, operations);
     const [removal, , mistake] = operations;
-    for (const { id } of [removal, mistake]) await cli('db', 'undo', 'prices', '--operation', id, '--counter', 'left', '--yes', '--env', FUTURE_ENV);
+    const undo = (/** @type {string[]} */ ...words) => cli('db', 'undo', 'prices', ...words, '--yes', '--env', FUTURE_ENV);
+    await undo('--operation', removal.id);
+    // A key wrote the sale of the tea, so it may have been a correction.
+    await assert.rejects(undo('--operation', mistake.id, '--counter', 'left'), /corrected: /);
+    await undo('--operation', mistake.id, '--field', 'fen');
     const { found } = await execute({ find: { collection: 'prices', sort: { _id: 1 } } }, FUTURE_ENV);
     const prices = found.documents.map((/** @type {any} */ { _id, fen, left }) => ({ _id, fen: Number(fen.$numberInt), left: Number(left.$numberInt) }));
-    assert.deepEqual(prices, [PRICES[0], { ...PRICES[1], left: PRICES[1].left - 1 }]);
+    assert.deepEqual(prices, [PRICES[0], { ...PRICES[1], left: MISTAKE.left - 1 }]);
   },
 };
 

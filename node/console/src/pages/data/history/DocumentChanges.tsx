@@ -95,6 +95,7 @@ function Change({ change, onUndo }: { change: HistoryChange; onUndo: (fields: st
           {t('undo.open')}
         </Button>
       </div>
+      {change.cutFields.length > 0 && <p className={styles.aside}>{t('changes.cut')}</p>}
       {kind === 'remove' && <ValueTree value={before} />}
       {fields.length > 0 && (
         <table className={styles.difference}>
@@ -110,6 +111,7 @@ function Change({ change, onUndo }: { change: HistoryChange; onUndo: (fields: st
               <tr key={field.path}>
                 <th scope="row">
                   <Text code>{field.path}</Text>
+                  {change.partialArrays.includes(field.path) && <p className={styles.aside}>{t('changes.partialArray')}</p>}
                 </th>
                 <td>
                   <ValueText isWhole value={field.before} />

@@ -17,6 +17,7 @@ const REASONS = [
   'duplicate',
   'refused',
   'too_many',
+  'corrected',
   'negative',
   'erased',
   'enclosed',
