@@ -164,6 +164,8 @@ impl Core {
     ) -> Result<response::Result, RequestError> {
         let _admitted = self.admit(request.encoded_len()).await;
         let began = Instant::now();
+        // Without a sequence number, a write would be applied again.
+        let may_repeat = request.session != 0;
         for attempt in 0_u32.. {
             let pause = retry::pause(attempt, self.endpoints.len(), &mut rand::rng());
             if !pause.is_zero() {
@@ -185,8 +187,7 @@ impl Core {
                         self.endpoints.leave(endpoint);
                     }
                     progress.ambiguous |= ambiguous;
-                    // Without a sequence number, a write would be applied again.
-                    if (ambiguous && request.session == 0) || !(self.retry_if)(&because, began.elapsed()) {
+                    if (ambiguous && !may_repeat) || !(self.retry_if)(&because, began.elapsed()) {
                         return Err(RequestError::Failed(because.with_unknown(progress.ambiguous)));
                     }
                     progress.last = Some(because);

@@ -191,7 +191,12 @@ impl DataService {
                     && matches!(call.caller, Caller::Administrator { .. })
                     && admitted.access.allows(Action::of_op(&call.op), Place::Environment(&call.env));
                 if may_write && bulk::needs_check(&call.op, way.triggers) {
-                    Box::pin(self.check_dependents(&call)).await.map_err(|failure| match way.is_single {
+                    let check = || Box::pin(self.check_dependents(&call));
+                    let checked = match &contact {
+                        Some(contact) => contact.unless_lost(Retry::Safe, check).await,
+                        None => check().await,
+                    };
+                    checked.map_err(|failure| match way.is_single {
                         true => triggers::with_header_named(failure),
                         false => failure,
                     })?;
