@@ -59,7 +59,10 @@ async function run({ sdk = 'wx-server-sdk', name, cases, transport = 'direct', s
     returning: () => orders.where(mine()).options({ multiple: false }).updateAndReturn(closed),
     transactionWrite: () => db.runTransaction((transaction) => transaction.collection(name).where(mine()).remove()),
     output: () => orders.options({ raw: true }).aggregate([{ $match: mine() }, { $limit: 1 }, { $out: name }]).end(),
-    replaced: () => orders.where(mine()).where({ state: 'none' }).remove(),
+    replaced: () => orders.where({ color: undefined }).where({ state: 'none' }).remove(),
+    text: () => orders.where({ $text: _.text({ search: 'open' }) }).get(),
+    textMatch: () => orders.aggregate().match({ $text: _.text({ search: 'open' }) }).end(),
+    noText: () => orders.where({ $text: _.text({ search: undefined }) }).get(),
     optionalUpdate: () => orders.where({ color: undefined, state: 'none' }).update(closed),
     branch: () => orders.where(_.and([{ state: 'open' }, _.or([{ no: 9 }, { phone: undefined }])])).update(closed),
     clear: () => orders.where(_.and([{ kind: undefined }, { shop: undefined }])).remove(),
@@ -157,7 +160,7 @@ async function assertRefuses(pattern, data, token, target) {
 }
 
 for (const sdk of [...PROVIDED, ...OWN]) {
-  test(`${sdk} refuses a web user every undefined condition and a key those of writes, and serves a WeChat user her own order`, async () => {
+  test(`${sdk} refuses a web user and a key every undefined condition, and serves a WeChat user her own order`, async () => {
     const reads = ['get', 'count', 'equal', 'among', 'either', 'nested', 'match', 'rawLookup', 'optional'];
     reads.push('owner', 'ownerEqual', 'ownerMatch', 'ownerOrUid', 'ownerAndComment', 'own', 'ownAnd');
     const writes = ['update', 'remove', 'ownerUpdate', 'chained'];
@@ -170,8 +173,7 @@ for (const sdk of [...PROVIDED, ...OWN]) {
       writes.push('returning', 'output');
     }
     for (const transport of ['direct', 'http']) await assertRefuses(REFUSED, { sdk, transport, cases: [...reads, ...writes] }, webUser.token);
-    await assertRefuses(/is undefined.*--as/, { sdk, cases: writes });
-    assert.deepEqual(await ask({ sdk, cases: ['replaced', 'get', 'count', 'match', 'owner'] }), { replaced: 0, get: 2, count: 2, match: 2, owner: 2 });
+    await assertRefuses(/is undefined.*--as/, { sdk, cases: [...reads, ...writes] });
     assert.deepEqual(await ask({ sdk, cases: ['pattern'] }, webUser.token), { pattern: 2 });
     assert.deepEqual(await ask({ sdk, cases: ['get', 'count', 'owner', 'optional', 'pattern'] }, ann.token), { get: 1, count: 1, owner: 1, optional: 2, pattern: 2 });
     assert.equal((await orders().where({ state: 'open' }).count()).total, 2);
@@ -184,6 +186,15 @@ test('an optional filter needs OPENID_OPTIONAL, whether or not the function read
     assert.deepEqual(await ask({ source, cases: ['optional'] }, webUser.token, declared), { optional: 2 });
   }
   assert.deepEqual(await ask({ cases: ['optionalUpdate'] }, undefined, declared), { optionalUpdate: 0 });
+});
+
+test('the options that the SDK adds to a text search are no conditions', async () => {
+  await cliAside('db', 'index', 'create', name, 'state', '--text', '--wait');
+  for (const sdk of PROVIDED) {
+    const { noText, ...found } = await ask({ sdk, cases: ['text', 'textMatch', 'noText'] }, webUser.token);
+    assert.deepEqual(found, { text: 2, textMatch: 2 }, sdk);
+    assert.match(String(noText), /a condition is undefined/);
+  }
 });
 
 test('OPENID_OPTIONAL allows no condition on an id', async () => {
@@ -248,13 +259,13 @@ test('a thread refuses the condition too, and any optional filter, because it ma
 test('an HTTP function and a child process decide by each caller', async () => {
   const sdk = 'wx-server-sdk-2';
   await Promise.all([[server, {}], [threaded, { sdk, how: 'fork' }], [threaded, { sdk, how: 'spawn' }]].map(async ([target, data]) => {
-    const [, wechat, { remove, ...administrator }] = await Promise.all([
+    const [, wechat, administrator] = await Promise.all([
       assertRefuses(REFUSED, { ...data, cases: ['get', 'owner', 'optional'] }, webUser.token, target),
       ask({ ...data, cases: ['get', 'owner', 'optional'] }, ann.token, target),
       ask({ ...data, cases: ['remove', 'get', 'owner'] }, undefined, target),
     ]);
-    assert.deepEqual([wechat, administrator], [{ get: 1, owner: 1, optional: 2 }, { get: 2, owner: 2 }]);
-    assert.match(String(remove), /--as/);
+    assert.deepEqual(wechat, { get: 1, owner: 1, optional: 2 });
+    for (const outcome of Object.values(administrator)) assert.match(String(outcome), /--as/);
   }));
 });
 
@@ -263,7 +274,7 @@ test('a called function refuses the condition too', async () => {
   for (const data of [{}, { transport: 'http' }, { sdk: 'wx-server-sdk-1', member: 'openid' }]) {
     assert.match(String((await through(data, webUser.token)).owner), REFUSED, JSON.stringify(data));
     assert.deepEqual(await through({ ...data, cases: ['owner', 'optional'] }, ann.token), { owner: 1, optional: 2 });
-    assert.deepEqual(await through(data), { owner: 2 });
+    assert.match(String((await through(data)).owner), /--as/);
   }
 });
 
@@ -274,24 +285,23 @@ test('it is refused for a stranger on an HTTP path, also in a function that this
   }
 });
 
-test('an administrator and a timer still get all documents, and the log warns', async () => {
+test('a timer and a server with a key are refused a read too', async () => {
   const timer = newFunction();
   const source = `${run}; exports.main = async () => console.log('found', (await run({ name: '${name}', cases: ['get'] })).get)`;
   cli('deploy', folderOf({ [timer]: { source, timeout: 60, triggers: [{ name: 'tick', type: 'timer', config: '* * * * * * *' }] } }));
   try {
-    await eventually(1, () => assert.match(cli('fn', 'logs', timer), /`_openid` is undefined.*if that is intended.*--as[^]*found 2/), 60_000);
+    await eventually(1, () => assert.match(cli('fn', 'logs', timer), /found the condition on `_openid` is undefined.*--as/), 60_000);
   } finally {
     cli('fn', 'delete', timer, '--yes');
   }
-  assert.deepEqual(await ask({}), { get: 2 });
   const query = new URLSearchParams({ access_token: `${dev.secretId}.${dev.secretKey}`, env: dev.env, name: shop });
   const response = await fetch(`${node}/tcb/invokecloudfunction?${query}`, { method: 'POST', headers: ANEW, body: JSON.stringify({ name, cases: ['get'] }) });
-  assert.equal((await response.json()).resp_data, '{"get":2}');
+  assert.match((await response.json()).resp_data, /`_openid` is undefined.*--as/);
 });
 
 test('a user of a function that lists WeChat and users reads with an undefined condition, but does not write', async () => {
   await assertRefuses(/`color` is undefined.*no notice from WeChat/, { cases: ['optionalUpdate'] }, ann.token, checkout);
-  assert.deepEqual(await ask({ cases: ['optional', 'get'] }, ann.token, checkout), { optional: 2, get: 1 });
+  assert.deepEqual(await ask({ cases: ['optional', 'get', 'replaced'] }, ann.token, checkout), { optional: 2, get: 1, replaced: 0 });
 });
 
 const EMPTY_BRANCH = /alternative of `or` is empty/;

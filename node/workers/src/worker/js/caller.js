@@ -8,7 +8,6 @@ const { includes } = require('./intrinsics');
  * @typedef {object} Notes What is noted for one call.
  * @property {number} [id]
  * @property {boolean} [hasReportedCondition]
- * @property {boolean} [hasWarnedOfId]
  * @property {boolean} [hasHiddenId] A WeChat user's event cannot hold her id. She counts as a user without an OPENID.
  */
 
@@ -18,7 +17,7 @@ const { includes } = require('./intrinsics');
  * @property {string} [openid]
  * @property {string} [withoutNotice] Set if a client calls a payment callback or a push handler, which may query by an absent order
  *   number. It must not write by one.
- * @property {boolean} [isPrivileged] An administrator or the node itself, which may see the documents of all users anyway.
+ * @property {boolean} [isPrivileged] An administrator or the node itself, to whom a refusal gives other advice.
  */
 
 /** @type {(name: string) => any} This module has no types. */

@@ -20,6 +20,8 @@ const METHODS = { _fieldFilters: ['where'], _stages: ['match', 'geoNear', 'looku
 const REFINEMENTS = ['field', 'limit', 'options', 'orderBy', 'skip'];
 const WRITES = ['remove', 'update', 'updateAndReturn'];
 const WRITING_STAGE = /^\$?(merge|out)$/;
+/** The options of a pattern and of a text search. They are no conditions, and `_.text` adds those that it was not given as undefined. */
+const OPTIONS = ['$options', '$language', '$caseSensitive', '$diacriticSensitive'];
 
 /** @param {any} value @returns {boolean} Whether this is a command, a pattern, a date or a shape of the SDK, and not data that imitates one. */
 function isOfSdk(value) {
@@ -44,7 +46,7 @@ function collect(value, place, found) {
   const ofOperands = Array.isArray(value) && [...path, ...value.filter((one) => typeof one === 'string' && one[0] === '$').map((one) => one.slice(1))];
   for (const name of Object.keys(value)) {
     const member = value[name];
-    if (name === '$options' || (member !== undefined && typeof member !== 'object')) continue;
+    if (includes(OPTIONS, name) || (member !== undefined && typeof member !== 'object')) continue;
     collect(member, { path: ofOperands || (name[0] === '$' ? path : [...path, name]), parents }, found);
   }
 }

@@ -4,14 +4,14 @@
  * would serve the documents of all users to a caller without an OPENID.
  *
  * In such a call, every undefined condition throws. With the variable `OPENID_OPTIONAL`, only one on an openid field does.
- * One on a unionid field throws in any call. A key, a timer or a trigger may still read, with a warning.
+ * One on a unionid field throws in any call.
  */
 const threads = require('node:worker_threads');
 const { callerOfVariables, followCalls, followRequests } = require('./caller');
 const children = require('./children');
 const { applyRule } = require('./conditions');
 const { find } = require('./intrinsics');
-const { LACKS, isOnOpenid, isOnUnionid, refusal, report, warn } = require('./refusals');
+const { LACKS, isOnOpenid, isOnUnionid, refusal, report } = require('./refusals');
 
 /** @typedef {import('./caller').Caller & {isUnknown?: boolean}} Caller */
 
@@ -39,13 +39,8 @@ function rule(dropped) {
   const onId = find(dropped, (one) => isOnUnionid(one) || (!caller.openid && isOnOpenid(one)));
   const refused = onId ?? (caller.openid || isDeclared() ? undefined : dropped[0]);
   if (!refused) return caller.withoutNotice ? refusal(dropped[0], LACKS.notice) : undefined;
-  const error = refusal(refused, lackOf(caller), !onId);
-  if (!caller.isPrivileged) {
-    if (!onId) report(caller.call);
-    throw error;
-  }
-  warn(refused, caller.call);
-  return error;
+  if (!onId) report(caller.call);
+  throw refusal(refused, lackOf(caller), !onId);
 }
 
 /** @param {() => Caller | undefined} caller */

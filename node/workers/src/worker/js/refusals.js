@@ -1,5 +1,5 @@
 'use strict';
-// The field names, errors and warnings of the rule on undefined conditions.
+// The field names and errors of the rule on undefined conditions.
 
 /** @typedef {import('./conditions').Dropped} Dropped */
 
@@ -7,14 +7,13 @@
 const load = require;
 
 const DECLARE = ', or set the variable OPENID_OPTIONAL to true';
-const RUN_AS_USER = 'to run the function as a user, use `yunbase fn invoke --as USER`';
 /** What a call lacks, and the remedy. */
 const LACKS = {
   openid: 'no OPENID, so test for that first, or admit only WeChat users to the function',
   unionid: 'no UNIONID, so test for that first',
   idInEvent: 'no OPENID in its event, so send objects as the event and as its `userInfo`',
   notice: 'no notice from WeChat, so test SOURCE first',
-  user: `no user, so it cannot write with that condition; ${RUN_AS_USER}`,
+  user: 'no user; to run the function as a user, use `yunbase fn invoke --as USER`',
   knownCaller: 'no OPENID in a thread or outside its handler',
 };
 
@@ -37,12 +36,6 @@ function refusal(dropped, lack, isDeclarable) {
   return Object.assign(new Error(isDeclarable ? message + DECLARE : message), { code: 'INVALID_PARAM' });
 }
 
-/** @type {(dropped: Dropped, call: import('./caller').Notes) => void} Warns once in a privileged call. */
-function warn(dropped, call) {
-  if (!call.hasWarnedOfId) console.warn(`${problemOf(dropped)}; if that is intended, omit the condition; ${RUN_AS_USER}`);
-  call.hasWarnedOfId = true;
-}
-
 /** @type {(call: import('./caller').Notes) => void} Tells the node, for `doctor`, that `OPENID_OPTIONAL` would allow a refused condition. */
 function report(call) {
   // Only the calls of a worker's main thread have an id, and only that thread may load its channel.
@@ -52,4 +45,4 @@ function report(call) {
   frames.send(frames.UNDEFINED_CONDITION, call.id, '');
 }
 
-module.exports = { LACKS, isOnOpenid, isOnUnionid, refusal, report, warn };
+module.exports = { LACKS, isOnOpenid, isOnUnionid, refusal, report };
