@@ -102,6 +102,15 @@ const esPackage = (source) => ({
 });
 
 /**
+ * Keeps its user in a variable of a package's ES module, which the package `old` may load.
+ * @type {(top: string, before: string, old?: string) => Definition}
+ */
+const keepingUser = (top, before, old = '') => define(top, `${before}
+  state.user = cloud.getWXContext().OPENID;
+  await meet(event);
+  return state.user;`, { files: { ...esPackage('export const state = {};'), 'node_modules/old/index.js': old } });
+
+/**
  * A function that does harm when asked, and a harmless one. No other function has their allowed hosts, so they have their own worker.
  * @param {string} name
  * @param {string} harm
@@ -146,7 +155,13 @@ const FUNCTIONS = {
   'tls-in-code': define('process.env.NODE_TLS_REJECT_UNAUTHORIZED = "0";', SETTINGS),
   'es-own': define('const { answer } = require("./own.mjs");', 'return answer;', { files: { 'own.mjs': 'export const answer = 42;' } }),
   'es-imported': define('', 'return (await import("./own.mjs")).answer;', { files: { 'own.mjs': 'export const answer = 42;' } }),
-  'es-package': define('const { answer } = require("modern");', 'return answer;', { files: esPackage('export const answer = 42;') }),
+  'es-package': keepingUser('const { state } = require("modern");', ''),
+  'es-in-package': keepingUser('const { loaded } = require("old");', 'const { state } = await loaded;', 'exports.loaded=(()=>{return import("modern")})();'),
+  'es-evaluated': keepingUser('const { loaded } = require("old");', 'const { state } = await loaded;', 'exports.loaded = eval(\'import("modern")\');'),
+  'es-late': keepingUser('', 'await meet(event); const { state } = require("modern");'),
+  'es-mentioned': define('require("old");', 'return 42;', {
+    files: { 'node_modules/old/index.js': '/** @type {import("modern")} */ module.exports = { import(name) { return `import(${name})`; } };' },
+  }),
   child: define('', 'fs.writeFileSync("/tmp/a", "42"); return Number(require("child_process").execSync("cat /tmp/a"));'),
   'child-in-package': define('const run = require("run");', 'return Number(run("echo 42"));', {
     files: { 'node_modules/run/index.js': 'module.exports = require("child_process").execSync;' },
@@ -164,16 +179,15 @@ const FUNCTIONS = {
   'secret-b': listing(),
   lost: define(QUEUE, LOST),
   'lost-concurrent': define(QUEUE, LOST, { concurrency: 8 }),
-  'lost-in-package': define('const { later } = require("modern");', LOST, { files: esPackage(`${QUEUE} export { later };`) }),
   intervals: define('setInterval(() => {}, 1000);', 'await pause(event.ms ?? 0);', { allowedHosts: ['intervals.invalid'] }),
   'intervals-peer': define('', 'await pause(event.ms);', { allowedHosts: ['intervals.invalid'] }),
   waits: define('', `if (event.hang) {
     setInterval(() => fs.writeFileSync('/tmp/ticked', ''), 10);
-    setInterval(() => require('modern').tick(), 10);
+    setInterval(() => (fs.stat.ticks = (fs.stat.ticks ?? 0) + 1), 10);
     await new Promise(() => {});
   }
   await pause(event.ms ?? 0);
-  return [require('modern').ticks, fs.existsSync('/tmp/ticked')];`, { timeout: 2, files: esPackage('export let ticks = 0; export const tick = () => ticks++;') }),
+  return [fs.stat.ticks, fs.existsSync('/tmp/ticked')];`, { timeout: 2 }),
   ...harmful('loops', 'for (;;);', { timeout: 6 }),
   ...harmful('leaks', 'kept.push(Buffer.alloc(128 << 20, 1));'),
   ...harmful('exits', 'process.exit(3);'),

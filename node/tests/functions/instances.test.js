@@ -117,10 +117,22 @@ test('TZ and NODE_TLS_REJECT_UNAUTHORIZED apply only to the function that sets t
   assert.deepEqual([worker, value], [plain.worker, [offset, null]]);
 });
 
-test('an ES module of its own gives a function its own processes, and one in a package does not', async () => {
+test('an ES module gives a function its own processes, also one in a package', async () => {
   await assertAlone('es-own', 42, /own\.mjs is not a CommonJS module/);
-  const { worker, value } = await call('es-package');
-  assert.deepEqual([worker, value], [(await call('plain')).worker, 42]);
+  const pair = users.slice(0, 2);
+  for (const [name, reason] of [['es-package', /modern.index\.js is not a CommonJS/], ['es-in-package', /old.index\.js uses import/], ['es-evaluated', /uses import/]]) {
+    const answers = await Promise.all(pair.map(({ token }) => call(name, { tag: name, count: pair.length }, token)));
+    assert.deepEqual(valuesOf(answers), pair.map(({ openid }) => openid), name);
+    assert.match(String(await sharing(name)), reason);
+  }
+  assert.deepEqual([(await call('es-mentioned')).value, await sharing('es-mentioned')], [42, true]);
+});
+
+test('an ES module that is required during overlapping calls serves only one of them', async () => {
+  const pair = users.slice(0, 2);
+  const answer = ({ openid, token }) => call('es-late', { tag: 'es-late', count: pair.length }, token).then(({ value }) => value === openid, (error) => /cannot use it together/.test(error.message) && 'refused');
+  assert.deepEqual((await Promise.all(pair.map(answer))).sort(), ['refused', true]);
+  assert.deepEqual(await Promise.all(pair.map(answer)), [true, true]);
 });
 
 test('import() gives a function its own processes', async () => {
@@ -173,7 +185,7 @@ test('a worker has no package or secret of another environment, or of a function
 });
 
 test('a callback that has lost its context has the identity of its instance\'s only call, or none', async () => {
-  for (const [name, isRecovered] of [['lost', true], ['lost-concurrent', false], ['lost-in-package', false]]) {
+  for (const [name, isRecovered] of [['lost', true], ['lost-concurrent', false]]) {
     const answers = await overlapping(users.map(({ token }) => [name, {}, token]));
     assert.deepEqual(valuesOf(answers), users.map(({ openid }) => [isRecovered ? openid : null, openid]), name);
   }
@@ -184,7 +196,7 @@ test('a call that times out while it waits costs only its instance', async () =>
   await assert.rejects(call('waits', { hang: true }), /TIME_LIMIT|time limit|timed out/i);
   const next = await call('waits');
   assert.deepEqual([next.worker, next.instance === first.instance, next.calls], [first.worker, false, 1]);
-  // The ticks are counted in an ES module of a package, which outlives the instance.
+  // The ticks are counted on a function of Node.js, which outlives the instance.
   const [ticks] = next.value;
   assert.ok(ticks > 0);
   assert.deepEqual((await call('waits', { ms: 50 })).value, [ticks, false]);

@@ -1,7 +1,8 @@
 'use strict';
 /*
  * The CommonJS loader of a shared worker's instances. A file is resolved and compiled once, and evaluated once for each instance.
- * Native modules, ES modules and the lower layers of the SDK are loaded by Node.js, once for the process.
+ * The lower layers of the SDK are loaded by Node.js, once for the process. So are native modules and ES modules, whose variables
+ * instances would share; a function that has one gets its own processes.
  */
 const { createHash } = require('node:crypto');
 const { readFileSync } = require('node:fs');
@@ -27,6 +28,7 @@ const { locate } = load('./load');
  * @property {string} file
  * @property {string} shownFile The path by which the function knows it.
  * @property {Function} [run] Unset if Node.js loads the file.
+ * @property {string} [problem] Set if it is an ES module or loads one.
  * @property {boolean} [isSdk] The top module of an SDK, whose other modules are shared.
  * @property {any} [parent] What Node.js resolves the file's requests from.
  * @property {Map<string, string | Error>} resolved
@@ -49,6 +51,9 @@ const collected = new FinalizationRegistry((/** @type {string} */ key) => compil
 /** @type {Map<string, PropertyDescriptorMap>} */
 const builtinMembers = new Map();
 
+/** @type {Map<string, Instance>} By package: the instance that has last used one of its ES modules. */
+const esModuleUsers = new Map();
+
 /** @returns {Code} */
 const newCode = () => ({ entry: undefined, units: new Map(), deleted: new Set() });
 
@@ -57,17 +62,13 @@ const defines = ({ units }, texts) => [...units.values()].some(({ run }) => text
 
 /** @param {Unit} unit @param {string} source */
 function compile({ file, shownFile }, source) {
-  // The name of a script is also the base from which `import()` resolves.
-  const hasImport = /\bimport\s*\(/.test(source);
-  const filename = hasImport ? file : shownFile;
-  const key = `${filename} ${createHash('sha1').update(source).digest('base64')}`;
+  const key = `${shownFile} ${createHash('sha1').update(source).digest('base64')}`;
   let run = compiled.get(key)?.deref();
   if (run !== undefined) return run;
   if (endsWith(file, '.json')) {
     run = (/** @type {unknown[]} */ ...values) => Object.assign(/** @type {object} */ (values[2]), { exports: JSON.parse(source) });
   } else {
-    const importModuleDynamically = hasImport ? vm.constants?.USE_MAIN_CONTEXT_DEFAULT_LOADER : undefined;
-    run = vm.compileFunction(source, PARAMETERS, { filename, importModuleDynamically });
+    run = vm.compileFunction(source, PARAMETERS, { filename: shownFile });
   }
   compiled.set(key, new WeakRef(run));
   collected.register(run, key);
@@ -94,10 +95,24 @@ function prepare(instance, file) {
     // Node.js loads it if it is an ES module, and otherwise reports the error.
     if (!(error instanceof SyntaxError)) throw error;
   }
-  if (unit.run === undefined && !includes(file, `${path.sep}node_modules${path.sep}`)) {
-    instance.needsOwnProcess(`${path.relative(version.folder, file)} is not a CommonJS module`);
-  }
+  if (unit.run === undefined) unit.problem = 'is not a CommonJS module';
+  else if (!endsWith(file, '.json') && sources.usesImport(source)) Object.assign(unit, { run: undefined, problem: 'uses import()' });
+  if (unit.problem !== undefined) instance.needsOwnProcess(`${path.relative(version.folder, file)} ${unit.problem}`);
   return unit;
+}
+
+/**
+ * An ES module that is first required during a call is found too late for the calls that have begun in this worker. It serves one
+ * instance at a time, because the others would see the variables of that one's user.
+ * @param {Instance} instance
+ * @param {Unit} unit
+ */
+function reserveEsModules(instance, { file, problem }) {
+  const { folder } = instance.version;
+  const user = esModuleUsers.get(folder) ?? instance;
+  if (user === instance || user.isEnded) return void esModuleUsers.set(folder, instance);
+  throw new Error(`${path.relative(folder, file)} ${problem}, so calls in a shared worker cannot use it together, and the function now has `
+    + 'its own processes; call it again, and require that file at the top of the module');
 }
 
 /** @param {Instance} instance @param {Unit} unit @param {string} request @returns {string} */
@@ -188,8 +203,9 @@ class Loader {
     const { units } = instance.version.code;
     let unit = units.get(file);
     if (unit === undefined) units.set(file, unit = calls.within(undefined, () => prepare(instance, file)));
-    const { run, shownFile } = /** @type {Unit} */ (unit);
+    const { problem, run, shownFile } = /** @type {Unit} */ (unit);
     if (instance.target === undefined && instance.version.whyAlone !== undefined) throw new Error(instance.version.whyAlone);
+    if (problem !== undefined) reserveEsModules(instance, /** @type {Unit} */ (unit));
     if (run === undefined) return sdkCopies.loadShared(file);
     if (shownFile in cache) return cache[shownFile].exports;
     /** @type {any} */

@@ -6,6 +6,7 @@
 const { readFileSync, readdirSync } = require('node:fs');
 const { createRequire } = require('node:module');
 const path = require('node:path');
+const vm = require('node:vm');
 const globals = require('./globals');
 const { endsWith, flatMap, includes } = require('./intrinsics');
 
@@ -61,6 +62,22 @@ const withoutComments = (source) => source.replace(/^\s*(\/\/|\* ).*/gm, '');
 /** Many packages load `worker_threads` only for its messages. @param {string} file */
 const startsThreads = (file) => /\bWorker\b/.test(withoutComments(readFileSync(file, 'latin1')));
 
+/**
+ * Whether a valid script calls `import()`, directly or in code that it evaluates. Many packages have that text only in comments.
+ * @param {string} source
+ */
+function usesImport(source) {
+  if (!/\bimport\s*\(/.test(source)) return false;
+  if (/\b(eval|Function)\s*\([^()]*\bimport\s*\(/.test(source)) return true;
+  try {
+    // This reserved word is valid wherever `import` is, except as an expression.
+    vm.compileFunction(source.replace(/\bimport\b/g, 'enum'));
+    return false;
+  } catch {
+    return true;
+  }
+}
+
 /** @param {string} source */
 function problemIn(source) {
   for (const [pattern, describe] of PATTERNS) {
@@ -114,4 +131,4 @@ function whyAlone(folder, entry) {
   return undefined;
 }
 
-module.exports = { PROCESS_MODULES, deletedGlobalsIn, guardedAdditionIn, mentions, startsThreads, whyAlone };
+module.exports = { PROCESS_MODULES, deletedGlobalsIn, guardedAdditionIn, mentions, startsThreads, usesImport, whyAlone };
