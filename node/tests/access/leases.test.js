@@ -23,6 +23,8 @@ const { retry } = require('../lib/wait');
 
 /** Longer than the interval between two checks of a lease. */
 const CHECKED_MS = 4000;
+/** For this long, the rule that has admitted a response is not checked again. */
+const UNCHECKED_MS = 60_000;
 const ROOT = `${secretId}.${secretKey}`;
 let names = 0;
 const newName = () => `name${++names}`;
@@ -144,6 +146,22 @@ async function assertEnds(end, kinds, ...given) {
   await retry(async () => assert.deepEqual(await working(), []));
 }
 
+/** Asserts that the WebSockets among these streams end once `refuse` has run, and the responses only after their first minute. */
+async function assertRefused(refuse, kinds, ...given) {
+  const [began, responses] = [Date.now(), kinds.filter((kind) => !['socket', 'route'].includes(kind))];
+  const working = await open(kinds, ...given);
+  await sleep(CHECKED_MS);
+  assert.deepEqual(await working(), kinds);
+  await refuse();
+  await retry(async () => assert.deepEqual((await working()).filter((kind) => !responses.includes(kind)), []));
+  await sleep(CHECKED_MS);
+  const left = await working();
+  if (Date.now() - began < UNCHECKED_MS) assert.deepEqual(left, responses);
+  if (!process.env.YUNBASE_TEST_FULL) return;
+  await sleep(Math.max(0, began + UNCHECKED_MS - Date.now()));
+  await retry(async () => assert.deepEqual(await working(), []));
+}
+
 const IS_STAFF = 'get(`database.staff.${auth.uid}`).until > now';
 
 const execute = async (operation) => {
@@ -241,8 +259,8 @@ describe('open work ends', { concurrency: true }, () => {
     await site.cli('policy', 'set', `invoke.ruled=${IS_STAFF}`, `invoke.guarded=${IS_STAFF}`);
     const expiring = await createClerk();
     await Promise.all([
-      assertEnds(dismiss, ['service', 'socket', 'model'], token, 'ruled'),
-      assertEnds(() => expiring.employUntil(Date.now() + 500), OF_FUNCTIONS, expiring.token, 'guarded'),
+      assertRefused(dismiss, ['service', 'socket', 'model'], token, 'ruled'),
+      assertRefused(() => expiring.employUntil(Date.now() + 500), OF_FUNCTIONS, expiring.token, 'guarded'),
     ]);
   });
 
@@ -250,7 +268,7 @@ describe('open work ends', { concurrency: true }, () => {
     const { token } = await createUser();
     await site.cli('policy', 'set', 'callers.listed=@users');
     const ofKey = await open(OF_FUNCTIONS, ROOT, 'listed');
-    await assertEnds(() => site.cli('policy', 'set', 'callers.listed=@none'), OF_FUNCTIONS, token, 'listed');
+    await assertRefused(() => site.cli('policy', 'set', 'callers.listed=@none'), OF_FUNCTIONS, token, 'listed');
     assert.deepEqual(await ofKey(), OF_FUNCTIONS);
   });
 

@@ -93,7 +93,7 @@ pub fn set(headers: &mut HeaderMap, name: &'static str, value: impl AsRef<[u8]>)
 }
 
 /// Whether the request opens a WebSocket. No other upgrade is passed on: HTTP/2 inside a tunnel could carry any header.
-pub(crate) fn is_websocket(version: Version, headers: &HeaderMap) -> bool {
+pub fn is_websocket(version: Version, headers: &HeaderMap) -> bool {
     let protocol = headers.get(header::UPGRADE);
     version == Version::HTTP_11 && protocol.is_some_and(|name| name.as_bytes().eq_ignore_ascii_case(b"websocket"))
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::http::request::Parts;
 use futures::future::BoxFuture;
 use serde::Deserialize as _;
 use yunbase_auth::lease::{APPID_PREFIX, Holder, Lapse, Leases, Polls};
@@ -15,12 +16,15 @@ use yunbase_base::roles::Action;
 use yunbase_files::issuers::{Issuer, Issuers};
 use yunbase_files::{StorageError, StorageResult};
 use yunbase_proxy::Ending;
+use yunbase_proxy::headers::is_websocket;
 
 use crate::GatewayState;
 use crate::streams::{Backends, Server, Stream};
 
-/// How long a client's stream can outlast the rule that admitted it, plus the time of one check.
+/// How long a client's WebSocket or long response can outlast the rule that admitted it, plus the time of one check.
 const READMISSION_INTERVAL: Duration = Duration::from_secs(3);
+/// A response that ends within this time is not checked again, because its server may spend the credit that the rule reads.
+const RESPONSE_TIME_UNCHECKED: Duration = Duration::from_secs(60);
 
 impl GatewayState {
     pub(crate) fn leases(&self) -> Leases {
@@ -58,13 +62,18 @@ pub(crate) fn unless_function(holder: Holder) -> Holder {
 
 impl Stream {
     /// Ends the stream with its lease, or when its server stops admitting its client. Keys and functions are not clients.
-    pub(crate) fn ending(&self, polls: &Polls, backends: Option<Arc<Backends>>) -> Ending {
+    pub(crate) fn ending(&self, polls: &Polls, parts: &Parts) -> Ending {
+        let backends = parts.extensions.get::<Arc<Backends>>().cloned();
         let lapsed = polls.clone().ended(self.lease.clone());
         let is_key = matches!(self.call.caller, Caller::Administrator { .. });
         let Some(backends) = backends.filter(|_| !is_key && self.call.depth == 0) else {
             return Ending::new(lapsed);
         };
-        let refused = refusal(backends, self.server, self.call.clone());
+        let first_check = match is_websocket(parts.version, &parts.headers) {
+            true => READMISSION_INTERVAL,
+            false => RESPONSE_TIME_UNCHECKED,
+        };
+        let refused = refusal(backends, self.server, self.call.clone(), first_check);
         Ending::new(async move {
             tokio::select! {
                 failure = lapsed => failure,
@@ -75,9 +84,9 @@ impl Stream {
 }
 
 /// Waits until `server` refuses the client of `call`. As with a lease, a check that gets no answer ends nothing.
-async fn refusal(backends: Arc<Backends>, server: Server, call: FunctionCall) -> Failure {
+async fn refusal(backends: Arc<Backends>, server: Server, call: FunctionCall, first_check: Duration) -> Failure {
+    tokio::time::sleep(first_check).await;
     loop {
-        tokio::time::sleep(READMISSION_INTERVAL).await;
         let check: BoxFuture<'_, _> = match server {
             Server::Function => backends.functions.readmit(&call),
             Server::Service => Box::pin(backends.upstreams.readmit(&call)),
@@ -88,6 +97,7 @@ async fn refusal(backends: Arc<Backends>, server: Server, call: FunctionCall) ->
         {
             return failure;
         }
+        tokio::time::sleep(READMISSION_INTERVAL).await;
     }
 }
 

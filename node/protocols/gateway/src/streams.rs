@@ -7,7 +7,7 @@
 //! | `/v1/ai/PROVIDER/PATH` | an AI provider |
 //!
 //! A stream ends with its lease: within seconds after its caller has signed out, or its server has been deleted. A client's
-//! stream also ends when the server's rule or list of callers stops admitting that client.
+//! WebSocket, and a response after its first minute, also end when the server's rule or list of callers stops admitting that client.
 
 mod redirects;
 
@@ -22,6 +22,7 @@ use yunbase_auth::lease::{Holder, Lease, Polls, Target};
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::functions::fence;
 use yunbase_base::roles::Action;
 use yunbase_files::caching::make_private;
 use yunbase_net::body::Members;
@@ -191,7 +192,7 @@ impl Stream {
         read: &[u8],
         polls: &Polls,
     ) -> Result<Response<Body>, Failure> {
-        let ending = self.ending(polls, parts.extensions.get().cloned());
+        let ending = self.ending(polls, &parts);
         parts.extensions.insert(ending.clone());
         let has_credentials = self.call.caller != Caller::System;
         let mut response = tokio::select! {
@@ -211,6 +212,8 @@ impl Stream {
             Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Never)
         })?;
         let slot = backends.slot(&self.call)?;
+        // If a function makes this request, the server may do anything with it.
+        fence::mark().await?;
         let is_own_host = head::env_of_host(&parts) == Some(&self.call.env);
         let request_id = self.call.request_id.clone();
         let mut response = if self.server == Server::Model {
