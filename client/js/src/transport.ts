@@ -10,6 +10,10 @@ import { load, save } from './store';
 const RETRY_MS_MAX = 60_000;
 /** Longer than the server's own deadline of 14 seconds, whose error says more than a timeout does. */
 const REQUEST_TIMEOUT_MS = 16_000;
+/** A slow connection sends this many characters of a body in a second. */
+const SLOW_CHARACTERS_PER_S = 4096;
+/** The server's deadline begins when the body has arrived, so this time is added. */
+const sendingMs = (body: unknown) => (typeof body === 'string' ? 1000 * Math.floor(body.length / SLOW_CHARACTERS_PER_S) : 0);
 /** The pause after every address has failed once. It doubles with each round. */
 const FIRST_PAUSE_MS = 200;
 /** The mean pause after a busy node's first refusal, which means seconds of backlog. It doubles with each refusal. */
@@ -187,7 +191,7 @@ export class Transport {
         header: { 'content-type': 'application/json', ...request.header, ...age },
         data: request.body,
         dataType: '其他',
-        timeout: request.timeoutMs ?? Math.min(REQUEST_TIMEOUT_MS, remainingMs),
+        timeout: request.timeoutMs ?? Math.min(REQUEST_TIMEOUT_MS + sendingMs(request.body), remainingMs),
         success: ({ statusCode, data, header }) => {
           budget.retryAfterS = Number(headerOf(header, 'retry-after'));
           const refusal = refusalOf(header);

@@ -13,13 +13,23 @@ use http_body_util::BodyExt;
 use serde::Deserializer as _;
 use serde::de::{Error as _, MapAccess, Visitor};
 use serde_json::value::RawValue;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
+use tokio::time::{Instant, timeout};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::depth::check_depth;
 use yunbase_base::ejson::well_formed;
 use yunbase_base::error_code::ErrorCode;
 
 use crate::limits::Limits;
+
+/// The longest that a body may take: 16 MiB at 5 KB a second.
+const BODY_TIME_MAX: Duration = Duration::from_secs(3600);
+/// What all bodies that have taken longer than the idle timeout may hold, so that slow senders cannot shut out the others.
+const SLOW_BODIES_BYTES_MAX: usize = 64 << 20;
+/// Each counts as at least this large, because it also occupies one of the node's concurrent requests.
+const SLOW_BODY_BYTES_MIN: usize = 128 << 10;
+
+static SLOW_BODIES: Semaphore = Semaphore::const_new(SLOW_BODIES_BYTES_MAX);
 
 /// A whole body and its share of the memory for bodies, given back when dropped.
 #[derive(Debug)]
@@ -29,19 +39,17 @@ pub struct HeldBody {
     _share: Option<OwnedSemaphorePermit>,
 }
 
-/// Reads a body of at most `body_bytes_max`, charging each arriving piece to `memory`.
-pub async fn read(body: Body, limits: &Limits, memory: &Arc<Semaphore>) -> Result<HeldBody, Failure> {
-    match tokio::time::timeout(limits.body_read_timeout, read_unhurried(body, limits, memory)).await {
-        Ok(outcome) => outcome,
-        Err(_) => Err(too_slow(limits.body_read_timeout)),
-    }
-}
-
-async fn read_unhurried(mut body: Body, limits: &Limits, memory: &Arc<Semaphore>) -> Result<HeldBody, Failure> {
+/// Reads a body of at most `body_bytes_max`, charging each arriving piece to `memory`. It may take long, but must not stall.
+pub async fn read(mut body: Body, limits: &Limits, memory: &Arc<Semaphore>) -> Result<HeldBody, Failure> {
+    let (began, idle) = (Instant::now(), limits.body_idle_timeout);
     let mut held = HeldBody { bytes: Vec::new(), _share: None };
     let mut received = 0_usize;
     let mut refusal = None;
-    while let Some(frame) = body.frame().await {
+    let mut slow_share = None;
+    while let Some(frame) = timeout(idle, body.frame()).await.map_err(|_| stalled(idle))? {
+        if began.elapsed() > idle {
+            admit_slow(&mut slow_share, held.bytes.len(), began.elapsed())?;
+        }
         let frame =
             frame.map_err(|_| Failure::new(ErrorCode::InvalidParam, "the request body is incomplete", Retry::Safe))?;
         let Ok(data) = frame.into_data() else {
@@ -79,8 +87,27 @@ fn hold(held: &mut HeldBody, data: &[u8], limits: &Limits, memory: &Arc<Semaphor
     Ok(())
 }
 
-fn too_slow(limit: Duration) -> Failure {
-    let message = format!("the body did not arrive within {} s", limit.as_secs_f32());
+/// Charges the `bytes` of a body that is still arriving after `elapsed` to [`SLOW_BODIES`].
+fn admit_slow(share: &mut Option<SemaphorePermit<'static>>, bytes: usize, elapsed: Duration) -> Result<(), Failure> {
+    if elapsed > BODY_TIME_MAX {
+        let message = format!("the body did not arrive within {} s; send less at a time", BODY_TIME_MAX.as_secs());
+        return Err(Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe));
+    }
+    let charged = share.as_ref().map_or(0, SemaphorePermit::num_permits);
+    let missing = bytes.clamp(SLOW_BODY_BYTES_MIN, SLOW_BODIES_BYTES_MAX).saturating_sub(charged);
+    let more = SLOW_BODIES.try_acquire_many(u32::try_from(missing).unwrap_or(u32::MAX)).map_err(|_| {
+        let message = "too many request bodies are arriving slowly; retry later";
+        Failure::new(ErrorCode::ExceedConcurrentRequestLimit, message, Retry::Safe)
+    })?;
+    match share {
+        Some(own) => own.merge(more),
+        none => *none = Some(more),
+    }
+    Ok(())
+}
+
+fn stalled(idle: Duration) -> Failure {
+    let message = format!("no part of the body arrived for {} s; check the connection and retry", idle.as_secs_f32());
     Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe)
 }
 

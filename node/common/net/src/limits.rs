@@ -14,8 +14,8 @@ pub struct Limits {
     pub body_bytes_in_flight_max: usize,
     /// All answers that are being sent at one time, but short ones. For more the slowest are cut off.
     pub answer_bytes_in_flight_max: usize,
-    /// Time for a body to arrive after its headers.
-    pub body_read_timeout: Duration,
+    /// The longest wait for the next piece of a body.
+    pub body_idle_timeout: Duration,
     /// Sum of the names and values of all headers.
     pub header_bytes_max: usize,
     /// Nesting of arrays and objects in JSON.
@@ -34,7 +34,7 @@ pub struct Limits {
     pub answer_bytes_max: usize,
     /// Requests being worked on at one time; more are refused.
     pub requests_in_flight_max: usize,
-    /// The node answers by then. With the grace below just under the 15 s after which clients give up.
+    /// The node answers this long after a body has arrived. With the grace below just under the 15 s after which clients give up.
     pub request_deadline: Duration,
     /// How long after the deadline the gateway itself answers for a node that did not.
     pub request_deadline_grace: Duration,
@@ -59,7 +59,7 @@ impl Default for Limits {
             body_drain_bytes_max: 256 << 20,
             body_bytes_in_flight_max: 256 << 20,
             answer_bytes_in_flight_max: 256 << 20,
-            body_read_timeout: Duration::from_secs(10),
+            body_idle_timeout: Duration::from_secs(10),
             header_bytes_max: 32 << 10,
             json_depth_max: 100,
             body_members_max: 128,

@@ -204,7 +204,7 @@ async fn serve_step(
     let limits = Limits {
         body_bytes_max: if name == SEND { BODY_BYTES_MAX } else { 0 },
         body_drain_bytes_max: BODY_BYTES_MAX,
-        body_read_timeout: BODY_TIMEOUT,
+        body_idle_timeout: BODY_TIMEOUT,
         ..Limits::default()
     };
     let mut held = match yunbase_net::body::read(body, &limits, &tunnels.bodies).await {

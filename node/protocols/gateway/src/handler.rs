@@ -9,7 +9,7 @@ mod trace;
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -72,16 +72,29 @@ impl Reply {
 
 /// An extended deadline for a long-running request: the gateway waits as long as the called operation may take.
 #[derive(Clone, Default)]
-pub(super) struct DeadlineExtension(Arc<Mutex<Option<Instant>>>);
+pub(super) struct DeadlineExtension(Arc<Mutex<Extension>>);
+
+#[derive(Clone, Copy, Default)]
+enum Extension {
+    #[default]
+    None,
+    /// The body is still arriving, and the request will have this long afterwards.
+    AfterBody(Duration),
+    Until(Instant),
+}
 
 impl DeadlineExtension {
     /// Extends the deadline to `until`.
     pub(super) fn extend(&self, until: Instant) {
-        *self.0.lock() = Some(until);
+        *self.0.lock() = Extension::Until(until);
     }
 
     fn until(&self, deadline: Instant) -> Instant {
-        self.0.lock().map_or(deadline, |until| until.max(deadline))
+        match *self.0.lock() {
+            Extension::None => deadline,
+            Extension::AfterBody(time) => Instant::now() + time,
+            Extension::Until(until) => until.max(deadline),
+        }
     }
 }
 
@@ -90,7 +103,6 @@ struct Head {
     protocol: Protocol,
     parts: Parts,
     request_id: String,
-    deadline: Instant,
 }
 
 /// The gateway's state with its permits.
@@ -126,9 +138,9 @@ impl Gateway {
             Protocol::Functions => functions::request_id(&parts, bytes_max),
             _ => head::request_id(&parts, bytes_max),
         };
-        let head = Arc::new(Head { protocol, parts, request_id, deadline: began + self.state.limits.request_deadline });
+        let head = Arc::new(Head { protocol, parts, request_id });
         let mut trace = Trace::default();
-        let outcome = Box::pin(self.answer(&head, body, &mut trace)).await;
+        let outcome = Box::pin(self.answer(&head, body, began, &mut trace)).await;
         let answer_bytes = outcome.as_ref().map(Reply::len);
         log(&self.state, answer_bytes, &head.request_id, &trace, began);
         let respond = |outcome: Result<Answer, Failure>| match protocol {
@@ -212,15 +224,16 @@ impl Gateway {
         self: &Arc<Self>,
         head: &Arc<Head>,
         body: &Arc<HeldBody>,
+        deadline: Instant,
         trace: &mut Trace,
     ) -> Result<Reply, Failure> {
         if body.bytes.len() < LARGE_BODY_BYTES {
-            return self.carry_out_here(head, &body.bytes, trace).await;
+            return self.carry_out_here(head, &body.bytes, deadline, trace).await;
         }
         let (door, head, body) = (self.clone(), head.clone(), body.clone());
         let aside = self.state.large_requests.run(async move {
             let mut trace = Trace::default();
-            let outcome = door.carry_out_here(&head, &body.bytes, &mut trace).await;
+            let outcome = door.carry_out_here(&head, &body.bytes, deadline, &mut trace).await;
             (outcome, trace)
         });
         let (outcome, seen) = aside.await?;
@@ -228,7 +241,13 @@ impl Gateway {
         outcome
     }
 
-    async fn carry_out_here(&self, head: &Head, body: &[u8], trace: &mut Trace) -> Result<Reply, Failure> {
+    async fn carry_out_here(
+        &self,
+        head: &Head,
+        body: &[u8],
+        deadline: Instant,
+        trace: &mut Trace,
+    ) -> Result<Reply, Failure> {
         let (state, parts, id) = (&self.state, &head.parts, head.request_id.as_str());
         if matches!(head.protocol, Protocol::Rest) && parts.method == Method::GET {
             shared_barrier::declare_read_only();
@@ -236,36 +255,52 @@ impl Gateway {
         // Boxed, so that a request allocates and copies only the state of its own protocol.
         let answer = match head.protocol {
             Protocol::Admin => {
-                return Box::pin(admin::answer(state, parts, body, id, head.deadline, trace)).await;
+                return Box::pin(admin::answer(state, parts, body, id, deadline, trace)).await;
             }
-            Protocol::Web => Box::pin(web::answer(state, parts, body, id, head.deadline, trace)).await,
-            Protocol::Rest => Box::pin(rest::answer(state, parts, body, id, head.deadline, trace)).await,
-            Protocol::Storages => Box::pin(storage::answer(state, parts, body, id, head.deadline, trace)).await,
+            Protocol::Web => Box::pin(web::answer(state, parts, body, id, deadline, trace)).await,
+            Protocol::Rest => Box::pin(rest::answer(state, parts, body, id, deadline, trace)).await,
+            Protocol::Storages => Box::pin(storage::answer(state, parts, body, id, deadline, trace)).await,
             Protocol::ClientCredential => {
-                Box::pin(client_credential::answer(state, parts, body, id, head.deadline, trace)).await
+                Box::pin(client_credential::answer(state, parts, body, id, deadline, trace)).await
             }
-            Protocol::Functions => Box::pin(functions::answer(state, parts, body, id, head.deadline, trace)).await,
+            Protocol::Functions => Box::pin(functions::answer(state, parts, body, id, deadline, trace)).await,
         };
         answer.map(Reply::Json)
     }
 
     /// Carries out one request within its permits and its time.
-    async fn answer(self: &Arc<Self>, head: &Arc<Head>, body: Body, trace: &mut Trace) -> Result<Reply, Failure> {
+    async fn answer(
+        self: &Arc<Self>,
+        head: &Arc<Head>,
+        body: Body,
+        began: Instant,
+        trace: &mut Trace,
+    ) -> Result<Reply, Failure> {
+        let patience = head.parts.extensions.get::<DeadlineExtension>().cloned().unwrap_or_default();
         let work = async {
-            let body = Arc::new(body::read(body, &self.state.limits, &self.body_memory).await?);
-            match self.carry_out(head, &body, trace).await {
+            let (body, deadline) = self.receive(body, &patience).await?;
+            let body = Arc::new(body);
+            match self.carry_out(head, &body, deadline, trace).await {
                 // Perhaps it was made on another node a moment ago. Nothing has happened yet.
                 Err(failure) if failure.code == ErrorCode::InvalidEnv => {
-                    self.state.keys.catch_up(head.deadline).await;
-                    self.carry_out(head, &body, trace).await
+                    self.state.keys.catch_up(deadline).await;
+                    self.carry_out(head, &body, deadline, trace).await
                 }
                 outcome => outcome,
             }
         };
         let work = shared_barrier::scope(Box::pin(work));
-        let patience = head.parts.extensions.get::<DeadlineExtension>();
-        let patience = patience.cloned().unwrap_or_default();
-        self.bounded(&head.parts, &head.request_id, head.deadline, &patience, work).await
+        self.bounded(&head.parts, &head.request_id, began + self.state.limits.request_deadline, &patience, work).await
+    }
+
+    /// Reads a request's body, and returns it with the request's deadline. The time that a slow connection takes does not count.
+    async fn receive(&self, body: Body, patience: &DeadlineExtension) -> Result<(HeldBody, Instant), Failure> {
+        let limits = &self.state.limits;
+        *patience.0.lock() = Extension::AfterBody(limits.request_deadline);
+        let held = body::read(body, limits, &self.body_memory).await?;
+        let deadline = Instant::now() + limits.request_deadline;
+        patience.extend(deadline);
+        Ok((held, deadline))
     }
 
     /// Runs `work` within the gateway's permits and the request's deadline.

@@ -252,6 +252,19 @@ async fn a_slow_node_is_answered_for() {
 }
 
 #[tokio::test]
+async fn the_deadline_begins_when_the_body_has_arrived() {
+    let request_deadline = Duration::from_millis(50);
+    let limits = Limits { request_deadline, request_deadline_grace: Duration::ZERO, ..Limits::default() };
+    let late = futures::stream::once(async move {
+        tokio::time::sleep(3 * request_deadline).await;
+        let body = json!({"action": "database.addCollection", "collectionName": "todo", "envName": "env-1"});
+        Ok::<_, std::io::Error>(body.to_string())
+    });
+    let (_, _, answer) = post(&node(), limits, request(KEY, Body::from_stream(late))).await;
+    assert_eq!(answer.get("code"), None);
+}
+
+#[tokio::test]
 async fn every_request_is_counted_and_so_is_a_refusal() {
     let state = node().state(Limits::default());
     let recorder = state.recorder.clone();

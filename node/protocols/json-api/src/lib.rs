@@ -79,7 +79,7 @@ const REQUESTS_BYTES_MAX: usize = 128 << 20;
 const SMALL_REQUEST_BYTES_MAX: u64 = 64 << 10;
 /// Memory budget for small requests.
 const SMALL_REQUESTS_BYTES_MAX: usize = 64 << 20;
-/// Timeout for the request body; packages may arrive over slow links.
+/// The longest wait for the next piece of a request body.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Largest response message, both as protobuf and as JSON.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
@@ -116,7 +116,7 @@ impl JsonApi {
             pool,
             limits: Limits {
                 body_bytes_max: REQUEST_BYTES_MAX,
-                body_read_timeout: REQUEST_TIMEOUT,
+                body_idle_timeout: REQUEST_TIMEOUT,
                 ..Limits::default()
             },
             memory: Arc::new(Semaphore::new(REQUESTS_BYTES_MAX)),

@@ -74,8 +74,28 @@ async fn large_bodies_are_refused_and_give_their_memory_back() {
 
 #[tokio::test]
 async fn a_body_that_never_ends_is_given_up() {
-    let limits = Limits { body_read_timeout: Duration::from_millis(20), ..Limits::default() };
+    let limits = Limits { body_idle_timeout: Duration::from_millis(20), ..Limits::default() };
     let endless = Body::from_stream(futures::stream::pending::<Result<bytes::Bytes, std::io::Error>>());
     let failure = read(endless, &limits, &Arc::new(Semaphore::new(100))).await.unwrap_err();
     assert_eq!(failure.code, "SERVER_TIMEOUT");
+}
+
+/// A body of pieces of 25 KB, each after `pause`.
+fn trickle(pieces: usize, pause: Duration) -> Body {
+    Body::from_stream(futures::stream::unfold(pieces, move |left| async move {
+        let left = left.checked_sub(1)?;
+        tokio::time::sleep(pause).await;
+        Some((Ok::<_, std::io::Error>(vec![b' '; 25_000]), left))
+    }))
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_stalled_or_endless_body_is_too_slow() {
+    let (limits, memory) = (Limits::default(), Arc::new(Semaphore::new(16 << 20)));
+    let held = read(trickle(120, Duration::from_secs(1)), &limits, &memory).await.unwrap();
+    assert_eq!(held.bytes.len(), 3_000_000);
+    for (pieces, pause_s) in [(2, 11), (500, 9)] {
+        let failure = read(trickle(pieces, Duration::from_secs(pause_s)), &limits, &memory).await.unwrap_err();
+        assert_eq!(failure.code, "SERVER_TIMEOUT");
+    }
 }

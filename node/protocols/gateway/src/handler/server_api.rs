@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::Response;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_net::{body, compression, head};
+use yunbase_net::{compression, head};
 
 use super::{DeadlineExtension, Gateway, Trace, log};
 use crate::tcb;
@@ -21,7 +21,7 @@ pub(crate) async fn server_api(State(gateway): State<Arc<Gateway>>, request: Req
     let request_id = &head::request_id(&parts, limits.request_id_bytes_max);
     let (deadline, mut trace) = (began + limits.request_deadline, Trace::default());
     let work = async {
-        let body = body::read(body, limits, &gateway.body_memory).await?;
+        let (body, deadline) = gateway.receive(body, &patience).await?;
         let request = tcb::Request { state, parts: &parts, body: &body.bytes, request_id, deadline };
         let mut outcome = request.answer(&mut trace).await;
         // Another node may have created the environment a moment ago.

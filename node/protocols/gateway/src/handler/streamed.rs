@@ -9,7 +9,7 @@ use axum::extract::Request;
 use axum::http::Response;
 use yunbase_base::call::Failure;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_net::{body, compression, head};
+use yunbase_net::{compression, head};
 
 use super::{DeadlineExtension, Gateway, Trace, log};
 use crate::functions::http_access::{self, Resolved};
@@ -43,7 +43,7 @@ impl Gateway {
                 Ok(resolved) if resolved.is_server => Ok(Next::Stream(Box::new(resolved), body)),
                 resolved => {
                     // Also before an error, which a client that is still writing might not read.
-                    let body = body::read(body, limits, &self.body_memory).await?;
+                    let (body, _) = self.receive(body, &patience).await?;
                     let called = Box::pin(resolved?.call(state, &parts, &body.bytes));
                     called.await.map(Next::Respond)
                 }
@@ -68,9 +68,12 @@ impl Gateway {
         let request_id = head::request_id(&parts, limits.request_id_bytes_max);
         let (id, deadline) = (request_id.as_str(), began + limits.request_deadline);
         let (mut trace, mut held) = (Trace::default(), None);
+        let patience = DeadlineExtension::default();
         let work = async {
+            let mut deadline = deadline;
             if streams::needs_body(&parts) {
-                held = Some(body::read(std::mem::take(&mut body), limits, &self.body_memory).await?);
+                let (read, later) = self.receive(std::mem::take(&mut body), &patience).await?;
+                (held, deadline) = (Some(read), later);
             }
             let request = (&parts, held.as_ref().map_or(&[][..], |held| &held.bytes));
             let admitted = streams::admit(state, request, id, deadline, &mut trace).await;
@@ -80,7 +83,6 @@ impl Gateway {
             state.keys.catch_up(deadline).await;
             streams::admit(state, request, id, deadline, &mut trace).await
         };
-        let patience = DeadlineExtension::default();
         let outcome = match Box::pin(self.bounded(&parts, id, deadline, &patience, work)).await {
             Ok(stream) => {
                 // `held` keeps its share of the memory for bodies until the response begins.

@@ -146,5 +146,5 @@ pub(super) async fn discard(body: Body, limits: &Limits) {
             bytes += piece.len();
         }
     };
-    let _ = tokio::time::timeout(limits.body_read_timeout, read).await;
+    let _ = tokio::time::timeout(limits.body_idle_timeout, read).await;
 }
