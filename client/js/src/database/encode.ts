@@ -52,6 +52,8 @@ class FilterEncoder {
     const clauses: Members[] = [];
     for (const [name, value] of fieldsOf(condition, depth)) {
       if (LOGICAL.includes(name) && isList(value)) clauses.push(...this.commandClauses(new Condition(name, value), path, depth));
+      // In `{ $text: _.text(...) }`, the member and the command name the same operator.
+      else if (value instanceof Condition && value.name === name && FIELDLESS.includes(name)) clauses.push(...this.commandClauses(value, path, depth));
       else if (!path && name.startsWith('$')) clauses.push({ [name]: encodeExpression(value, depth) });
       else clauses.push(...this.clauses(value, join(path, name), depth + 1));
     }

@@ -108,6 +108,15 @@ test('query commands', async () => {
   assert.deepEqual(found.map((one, at) => `${at} ${one}`), cases.map(([, expected], at) => `${at} ${expected}`));
 });
 
+test('a text search, as the manual writes it', async () => {
+  const { items, ids, _ } = await user({ a: { title: '红苹果' }, b: { title: '香蕉' } });
+  await cli('db', 'index', 'create', name, 'title', '--text', '--wait');
+  for (const search of [{ $text: _.text({ search: '苹果' }) }, _.text('苹果')]) {
+    assert.equal(await ids(items.where(search)), 'a');
+    assert.equal((await items.aggregate().match(search).end()).list.length, 1);
+  }
+});
+
 test('update commands', async () => {
   const list = () => [1, 2, 3];
   const { items, id, fieldsOf, _ } = await user({
