@@ -84,7 +84,8 @@ impl Gateway for Inside {
 
     fn execute(&self, action: Action) -> Option<BoxFuture<'static, Reply>> {
         let routes = self.doors.read().clone()?;
-        let request = Request::post("/admin")
+        let path = if action.body == fenced::MARK { fenced::MARK_PATH } else { "/admin" };
+        let request = Request::post(path)
             .header(header::AUTHORIZATION, action.authorization)
             .header("x-request-id", action.request_id)
             .extension(self.host.clone())

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use http::{Request, Response, header};
 use prost::Message as _;
 use serde::Deserialize;
+use yunbase_base::functions::fence;
 
 pub(crate) use self::encode::Outgoing;
 use crate::apps::App;
@@ -72,6 +73,7 @@ impl Wechat {
         }
         let outgoing = encode::encode(&method, &request.open_api.unwrap_or_default().list)?;
         let app = self.app(context, &request.appid).await?;
+        fence::mark().await?;
         let (head, body) = self.send(context, &app, &outgoing).await?.into_parts();
         let content_type = yunbase_net::head::text(&head.headers, "content-type");
         Ok(ApiResponse {

@@ -15,6 +15,7 @@ const FILES: &[(&str, &str)] = &[
     ("conditions.js", include_str!("js/conditions.js")),
     ("connections.js", include_str!("js/connections.js")),
     ("direct.js", include_str!("js/direct.js")),
+    ("effects.js", include_str!("js/effects.js")),
     ("egress.js", include_str!("js/egress.js")),
     ("ejson.js", include_str!("js/ejson.js")),
     ("estimates.js", include_str!("js/estimates.js")),

@@ -136,6 +136,9 @@ impl<'a> Client<'a> {
         bytes_max: usize,
     ) -> Result<Reply<Response<Bytes>>> {
         self.wechat.check_outside_call(self.context, "WeChat Pay")?;
+        if method != Method::GET {
+            yunbase_base::functions::fence::mark().await?;
+        }
         let (timestamp, nonce) = (self.timestamp(), nonce());
         let signature = self.key.sign(&[method.as_str(), target, &timestamp, &nonce, &body])?;
         let (mch_id, serial) = (&self.merchant.mch_id, &self.merchant.certificate_serial);

@@ -12,6 +12,11 @@ const { find } = require('./intrinsics');
 /** The key under which threads inherit the settings of `network.js`. */
 const SETTINGS = 'yunbase:network';
 
+let onStart = () => {};
+
+/** Has `callback` called before each child process or thread starts. It throws to prevent that. @param {() => void} callback */
+const beforeStart = (callback) => void (onStart = callback);
+
 /**
  * Sets variables in every child process.
  * @param {(own: Record<string, string | undefined>) => Record<string, string>} variablesFor Gets those that the function has given it.
@@ -21,6 +26,7 @@ function setVariables(variablesFor) {
   const prototype = /** @type {{spawn(options: {envPairs?: string[]}): unknown}} */ (/** @type {unknown} */ (childProcess.ChildProcess.prototype));
   const { spawn } = prototype;
   prototype.spawn = function spawnWithVariables(options) {
+    onStart();
     const own = Object.fromEntries((options.envPairs ?? []).map((pair) => pair.split(/=(.*)/s, 2)));
     options.envPairs = Object.entries({ ...own, ...variablesFor(own) }).map((pair) => pair.join('='));
     return spawn.call(this, options);
@@ -30,6 +36,7 @@ function setVariables(variablesFor) {
     const original = childProcess[name];
     /** @type {(command: string, ...rest: any[]) => unknown} */
     const withVariables = (command, ...rest) => {
+      onStart();
       const options = find(rest, (value) => typeof value === 'object' && value !== null && !Array.isArray(value));
       const own = { ...(options?.env ?? process.env) };
       const env = { ...own, ...variablesFor(own) };
@@ -65,10 +72,11 @@ function routeThreads(settings) {
      * @param {threads.WorkerOptions} [options]
      */
     constructor(file, options) {
+      onStart();
       super(file, { ...options, execArgv: [preload, ...(options?.execArgv ?? [])] });
     }
   }
   Object.assign(threads, { Worker });
 }
 
-module.exports = { SETTINGS, routeProcesses, routeThreads, setVariables };
+module.exports = { SETTINGS, beforeStart, routeProcesses, routeThreads, setVariables };

@@ -78,10 +78,15 @@ function stopTimer(request) {
  * @returns {Promise<string | undefined>} The response body, or `undefined` if the request must be sent over HTTP.
  */
 function send(call, frame, timeoutMs, timeoutError) {
+  holds.noteRequest(true);
+  return ask(call, frame, timeoutMs, timeoutError);
+}
+
+/** @type {typeof send} The same for a request of the worker itself. */
+function ask(call, frame, timeoutMs, timeoutError) {
   return new Promise((resolve, reject) => {
     /** @type {Request} */
     const request = { frame, call, resolve, reject };
-    holds.noteRequest(true);
     request.timer = withoutTracking(() => setTimeout(() => {
       stopTimer(request);
       if (queued.delete(request)) call.requests -= 1;
@@ -146,4 +151,4 @@ function isSettled(call) {
   return call.scope.isQuiet?.() ?? getActiveResourcesInfo().filter((kind) => kind !== 'PipeWrap').length <= timers;
 }
 
-module.exports = { isSettled, mayNest, receive, reportWaiting, send };
+module.exports = { ask, isSettled, mayNest, receive, reportWaiting, send };

@@ -3,6 +3,8 @@
  * HTTP requests and `fetch`. Their sockets are pooled, also between instances, which saves TLS handshakes and connections. So a
  * request belongs to the code that made it, whoever opened its socket, and all its events run in that context.
  */
+const { AsyncLocalStorage } = require('node:async_hooks');
+const { subscribe } = require('node:diagnostics_channel');
 const http = require('node:http');
 const { isReadable } = require('node:stream');
 const holds = require('./holds');
@@ -15,6 +17,10 @@ const { ENDED, IN_PROGRESS, NONE } = holds;
 
 /** @type {WeakMap<object, {scope: unknown}>} */
 const contexts = new WeakMap();
+/** @type {WeakMap<object, import('./holds').Call | undefined>} The same for the requests of `fetch`, and for their sockets. */
+const fetchContexts = new WeakMap();
+/** @type {AsyncLocalStorage<object>} A shared worker runs `fetch` as its own code, so this keeps the context of its caller. */
+const fetching = new AsyncLocalStorage();
 
 /** The context in which a request was made. @param {object} request */
 const contextOf = (request) => contexts.get(request);
@@ -67,6 +73,19 @@ function trackRequests() {
 /** @param {any} body Of a response of `fetch`. */
 const progressOfBody = (body) => (!body || !isReadable(body) ? ENDED : body.locked ? IN_PROGRESS : NONE);
 
+/** The context of the last request of `fetch` or `undici` on a socket, whose bytes other code may write. @param {object} socket */
+const contextOfFetch = (socket) => fetchContexts.get(socket);
+
+/** @param {(socket: any, head: string, context?: object) => void} observe Called before such a request is written. */
+function beforeFetchSends(observe) {
+  subscribe('undici:request:create', (/** @type {any} */ { request }) => fetchContexts.set(request, fetching.getStore() ?? calls.context()));
+  subscribe('undici:client:sendHeaders', (/** @type {any} */ { request, headers, socket }) => {
+    const context = fetchContexts.get(request);
+    fetchContexts.set(socket, request.upgrade ? undefined : context);
+    observe(socket, headers, context);
+  });
+}
+
 /** Wraps the present `fetch`. A shared worker does that again, around its own wrapper. */
 function trackFetch() {
   const original = globalThis.fetch;
@@ -75,7 +94,9 @@ function trackFetch() {
     holds.add(progress, () => progress());
     holds.noteRequest(false);
     try {
-      const response = await original(input, options);
+      // In a shared worker, the inner of the two wrappers no longer knows the instance.
+      const context = (calls.instance() ? undefined : fetching.getStore()) ?? calls.context();
+      const response = await fetching.run(context, original, input, options);
       progress = () => progressOfBody(response.body);
       return response;
     } catch (error) {
@@ -90,4 +111,4 @@ function start() {
   trackFetch();
 }
 
-module.exports = { contextOf, start, trackFetch };
+module.exports = { beforeFetchSends, contextOf, contextOfFetch, start, trackFetch };

@@ -10,6 +10,7 @@ const calls = require('./calls');
 const compiled = require('./compiled');
 const connections = require('./connections');
 const direct = require('./direct');
+const effects = require('./effects');
 const frames = require('./frames');
 const holds = require('./holds');
 const intervals = require('./intervals');
@@ -46,6 +47,7 @@ function start(options) {
   resultBytesMax = options.resultBytesMax;
   removedApis.start();
   printing.start(options);
+  effects.start(options.network);
   network.start(options.network);
   requests.start();
   connections.start();
@@ -132,13 +134,13 @@ function invoke(id, payload, instance) {
   const environment = payload.toString('utf8', 9, identityEnd);
   const identity = JSON.parse(environment);
   holds.displace(instance ?? calls.ownScope);
-  calls.run({ id, flags: payload[0], identity, printed: 0, cut: 0, isOver: false, requests: 0, hasOtherWork: false, scope: instance }, (call) => {
+  const [contextText, text] = [payload.toString('utf8', identityEnd, contextEnd), payload.toString('utf8', contextEnd)];
+  const handle = (call) => {
     try {
       instance?.onCall();
-      const context = JSON.parse(payload.toString('utf8', identityEnd, contextEnd));
+      const context = JSON.parse(contextText);
       context.environment = environment;
       context.environ = environ(identity);
-      const text = payload.toString('utf8', contextEnd);
       const event = openid.parseEvent(text);
       const { module, member } = instance?.target ?? target;
       const answer = (error, value) => (error ? fail(call, error) : succeed(call, value, false, true));
@@ -150,6 +152,10 @@ function invoke(id, payload, instance) {
     } catch (error) {
       fail(call, error, false);
     }
+  };
+  const keyId = identity.TENCENTCLOUD_SECRETID;
+  calls.run({ id, flags: payload[0], identity, keyId, printed: 0, cut: 0, isOver: false, requests: 0, hasOtherWork: false, scope: instance }, (call) => {
+    effects.begin(call, () => handle(call), (error) => fail(call, error, false));
   });
   direct.reportWaiting();
 }

@@ -1,0 +1,163 @@
+'use strict';
+// Nothing that a call sends leaves its worker before the call's mark is stored, and a call that sends nothing asks for none.
+
+const assert = require('node:assert/strict');
+const { execFileSync } = require('node:child_process');
+const dgram = require('node:dgram');
+const { once } = require('node:events');
+const { readFileSync } = require('node:fs');
+const http = require('node:http');
+const http2 = require('node:http2');
+const net = require('node:net');
+const { after, before, test } = require('node:test');
+const tls = require('node:tls');
+const { write } = require('../lib/programs');
+const { Host } = require('./worker-host');
+
+/** Runs in a function. Each way sends the call's key to its server, and returns the reply. */
+async function send({ way, key, ports, route = '/', headers }) {
+  const [host, first] = ['127.0.0.1', async (emitter, name) => String((await require('events').once(emitter, name))[0])];
+  const over = (socket) => first(socket.end(key), 'data');
+  const plain = (port) => require('net').connect(port, host);
+  const request = (port) => new Promise((resolve, reject) => {
+    require('http').get({ host, port, path: route, headers: { key, ...headers } }, (response) => resolve(first(response, 'data'))).on('error', reject);
+  });
+  const fetched = async (port) => (await fetch(`http://${host}:${port}${route}`, { headers: { key, ...headers } })).text();
+  const program = `require('net').connect(${ports.tcp}, '${host}').end('${key}').pipe(process.stdout)`;
+  // A literal name would keep the function out of a shared worker.
+  const ofProcess = (name) => require(name);
+  const ways = {
+    tcp: () => over(plain(ports.tcp)),
+    tls: () => over(require('tls').connect({ host, port: ports.tls, rejectUnauthorized: false })),
+    startTls: () => over(require('tls').connect({ socket: plain(ports.tls), rejectUnauthorized: false })),
+    http: () => request(ports.http),
+    fetch: () => fetched(ports.http),
+    async udp() {
+      const socket = require('dgram').createSocket('udp4');
+      socket.send(key, ports.udp, host);
+      return first(socket, 'message').finally(() => socket.close());
+    },
+    async http2() {
+      const session = require('http2').connect(`http://${host}:${ports.http2}`).on('error', () => {});
+      await first(session, 'connect');
+      return first(session.request({ key }), 'data').finally(() => session.close());
+    },
+    process: () => String(ofProcess('child_process').execFileSync(process.execPath, ['-e', program])),
+    thread: () => first(new (ofProcess('worker_threads').Worker)(program, { eval: true, stdout: true }).stdout, 'data'),
+    lastingThread() {
+      global.lasting ??= new (ofProcess('worker_threads').Worker)('setInterval(() => {}, 1000)', { eval: true });
+      global.lasting.unref();
+      return 'ok';
+    },
+    read: () => first(plain(ports.greeter), 'data'),
+    httpToCluster: () => request(ports.gateway),
+    fetchToCluster: () => fetched(ports.gateway),
+    nothing: () => 'ok',
+  };
+  return ways[way]();
+}
+
+const SOURCE = `exports.main = ${send}`;
+const SOCKETS = ['tcp', 'tls', 'startTls', 'http', 'fetch', 'udp', 'http2'];
+const ports = {};
+const servers = [];
+/** Marks and arrivals, in their order. */
+const events = [];
+const eventsOf = (key) => events.filter((event) => event.key === key).map(({ what }) => what);
+let keys = 0;
+const newKey = (kind = 'granted') => `${kind}${++keys}`;
+
+function mark(authorization) {
+  const key = authorization.replace('Bearer fn-', '');
+  events.push({ key, what: 'mark' });
+  return key.startsWith('refused') ? { code: 'SERVER_TIMEOUT', message: 'taken over' } : {};
+}
+
+function arrive(key) {
+  events.push({ key: String(key), what: 'arrival' });
+  return 'ok';
+}
+
+before(async () => {
+  const pem = write('server.pem', '');
+  execFileSync('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj', '/CN=test', '-keyout', pem, '-out', `${pem}.crt`], { stdio: 'ignore' });
+  const echo = (socket) => socket.on('error', () => {}).once('data', (key) => socket.end(arrive(key)));
+  const respond = ({ url, headers }, response) => response.end(url === '/mark' ? JSON.stringify(mark(headers.authorization)) : arrive(headers.key));
+  const udp = dgram.createSocket('udp4').on('message', (key, { port, address }) => udp.send(arrive(key), port, address));
+  const all = {
+    tcp: net.createServer(echo),
+    tls: tls.createServer({ key: readFileSync(pem), cert: readFileSync(`${pem}.crt`) }, echo),
+    http: http.createServer(respond),
+    gateway: http.createServer(respond),
+    http2: http2.createServer(respond),
+    greeter: net.createServer((socket) => socket.end('ok')),
+    udp,
+  };
+  for (const [name, server] of Object.entries(all)) {
+    Object.assign(server, { keepAliveTimeout: 0 });
+    await once(server === udp ? udp.bind(0, '127.0.0.1') : server.listen(0, '127.0.0.1'), 'listening');
+    ports[name] = server.address().port;
+    servers.push(server);
+  }
+});
+after(() => servers.forEach((server) => server.close()));
+
+async function start(t, isShared, concurrency, source = SOURCE) {
+  const host = await new Host().start(t, { isShared, gatewayPort: ports.gateway });
+  // The pause gives bytes that are not held the time to arrive first.
+  host.on('action', ([, authorization], reply) => setTimeout(() => reply(mark(authorization)), 20));
+  const call = await host.define(source, concurrency);
+  return (event) => call({ ports, ...event });
+}
+
+for (const [isShared, concurrency] of [[false, 1], [false, 4], [true, 1]]) {
+  const where = `${isShared ? 'a shared worker' : 'a process'} at concurrency ${concurrency}`;
+
+  test(`${where} sends only after the mark, and never after its refusal`, async (t) => {
+    const call = await start(t, isShared, concurrency);
+    for (const way of isShared || concurrency > 1 ? SOCKETS : [...SOCKETS, 'process', 'thread']) {
+      // The refused call finds the pooled connection of the first.
+      const [first, refused, last] = [newKey(), newKey('refused'), newKey()];
+      assert.deepEqual(await call({ way, key: first }), { outcome: 'result', value: 'ok' }, way);
+      const { outcome, value } = await call({ way, key: refused });
+      assert.equal(outcome, 'threw', way);
+      if (way !== 'fetch') assert.match(value.message, /nothing was sent.*taken over/, way);
+      assert.deepEqual(await call({ way, key: last }), { outcome: 'result', value: 'ok' }, way);
+      assert.deepEqual([first, refused, last].map(eventsOf), [['mark', 'arrival'], ['mark'], ['mark', 'arrival']], way);
+    }
+  });
+
+  test(`${where} asks for no mark to read, or for a request that the node fences`, async (t) => {
+    const call = await start(t, isShared, concurrency);
+    const isMarked = async (event) => {
+      const key = newKey();
+      assert.deepEqual(await call({ ...event, key }), { outcome: 'result', value: 'ok' });
+      return eventsOf(key).includes('mark');
+    };
+    for (const way of ['nothing', 'read']) assert.equal(await isMarked({ way }), false, way);
+    for (const way of ['httpToCluster', 'fetchToCluster']) {
+      assert.equal(await isMarked({ way, headers: { authorization: 'TC3-HMAC-SHA256 Credential=fn-a/2026' } }), false, way);
+      assert.equal(await isMarked({ way, route: '/storage/demo/a.png' }), false, way);
+      assert.equal(await isMarked({ way, headers: { authorization: 'Bearer AKID.secret' } }), true, way);
+    }
+  });
+}
+
+test('overlapping calls that share a pool each wait for their own mark', async (t) => {
+  for (const [isShared, concurrency] of [[false, 4], [true, 1]]) {
+    const call = await start(t, isShared, concurrency);
+    for (const way of ['http', 'fetch', 'http', 'fetch']) {
+      const all = [newKey(), newKey('refused'), newKey()];
+      const outcomes = await Promise.all(all.map((key) => call({ way, key })));
+      assert.deepEqual(outcomes.map(({ outcome }) => outcome), ['result', 'threw', 'result'], way);
+      assert.deepEqual(all.map(eventsOf), [['mark', 'arrival'], ['mark'], ['mark', 'arrival']], way);
+    }
+  }
+});
+
+test('a call that can use a running thread is marked before its handler', async (t) => {
+  const call = await start(t, false, 1);
+  await call({ way: 'lastingThread', key: newKey() });
+  assert.equal((await call({ way: 'nothing', key: newKey() })).outcome, 'result');
+  assert.equal((await call({ way: 'nothing', key: newKey('refused') })).outcome, 'threw');
+});
