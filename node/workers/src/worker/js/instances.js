@@ -43,6 +43,7 @@ const printing = load('./printing');
  * @property {modules.Code} code
  * @property {number} loads
  * @property {boolean} isLimited
+ * @property {number} callBytes The most memory that one of its calls has taken, if that was much.
  * @property {string} [whyAlone]
  * @typedef {Definition & VersionState} Version
  */
@@ -58,6 +59,7 @@ const printing = load('./printing');
  * @property {number} sinceMs
  * @property {number} usedMs
  * @property {number} served
+ * @property {number} callBytes How much the process has grown in its turns since its last call began.
  * @property {string} cwd
  * @property {string} [tmp]
  * @property {Map<unknown, unknown>} values
@@ -68,6 +70,7 @@ const printing = load('./printing');
  * @property {(why: string) => void} needsOwnProcess
  * @property {(why: string) => void} onHarm The same, for a reason that the node remembers.
  * @property {() => void} onOutOfMemory
+ * @property {() => Instance[]} busySiblings The other instances of its version that have calls, oldest first.
  * @property {(elapsedMs: number) => void} onLongTurn
  * @property {() => void} onEnter Its code is about to run.
  * @property {(status: unknown) => never} exit
@@ -205,6 +208,7 @@ function newInstance(version) {
     sinceMs: now,
     usedMs: now,
     served: 0,
+    callBytes: 0,
     cwd: version.shownFolder,
     tmp: undefined,
     values: new Map(),
@@ -215,6 +219,7 @@ function newInstance(version) {
     needsOwnProcess: (/** @type {string} */ why) => exclude(version, why),
     onHarm: (/** @type {string} */ why) => exclude(version, why, frames.HARMFUL),
     onOutOfMemory: () => abort(instance, frames.OUT_OF_MEMORY, ''),
+    busySiblings: () => [...instances].filter((other) => other !== instance && other.version === version && other.open.size > 0),
     onLongTurn: (/** @type {number} */ elapsedMs) => extendOthers(version, elapsedMs),
     onEnter: () => turns.enter(instance),
     onRelease: (/** @type {boolean} */ isReusable) => onRelease(instance, isReusable),
@@ -224,6 +229,7 @@ function newInstance(version) {
     onAnswer: () => onAnswer(instance),
     onCall() {
       turns.enter(instance);
+      instance.callBytes = 0;
       for (const [level, text] of version.lines.splice(0)) printing.print(level, text);
     },
     onVariable(/** @type {string} */ name, /** @type {string} */ value) {
@@ -260,6 +266,7 @@ function addInstance(version) {
  */
 function begin(id, payload) {
   const version = versions.get(payload.readUInt32LE(0));
+  if (version && !memory.hasRoomFor(version, instances)) exclude(version, `its calls take up to ${version.callBytes >> 20} MiB each, and many have come at once`);
   if (version?.free.length === 0 && version.whyAlone === undefined) {
     /** @type {any} */
     const waiting = payload[4] & holds.MAY_REUSE && holds.furthest((other) => other.version === version && !other.isClosed);
@@ -309,7 +316,7 @@ function handle(type, id, payload) {
   if (type === frames.CALL) {
     begin(id, payload);
   } else if (type === frames.DEFINE) {
-    const state = { number: id, free: [], lines: [], code: modules.newCode(), loads: 0, isLimited: false, whyAlone: undefined };
+    const state = { number: id, free: [], lines: [], code: modules.newCode(), loads: 0, isLimited: false, callBytes: 0, whyAlone: undefined };
     const version = { ...JSON.parse(payload.toString()), ...state };
     versions.set(id, version);
     if (!isGuarded) startGuard();

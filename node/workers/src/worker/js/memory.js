@@ -2,7 +2,8 @@
 /*
  * Keeps one function from exhausting the memory of a shared worker. V8 cannot say who holds memory, so each version is charged with
  * the growth of the process during its turns. When memory gets short, the version with most of it gets no further call here. If its
- * running calls still grow, they fail one by one, before the kernel would end all calls.
+ * running calls still grow, they fail one by one, before the kernel would end all calls. A version leaves earlier if a burst of calls
+ * like its largest would not fit, so that those calls need not fail.
  */
 const v8 = require('node:v8');
 const vm = require('node:vm');
@@ -16,6 +17,10 @@ const [HIGH, LIVE_MAX, LIVE_CRITICAL] = [0.6, 0.45, 0.7];
 const CULPRIT_MIN = 0.25;
 /** A collection takes long, so it is repeated only after this much growth. */
 const COLLECT_AFTER = 0.03;
+/** Less growth during one call may be that of the heap, which all calls share. */
+const LARGE_CALL_BYTES = 16 << 20;
+/** The share that must suffice if another call grows as the last one has. */
+const PEAK_MAX = 0.8;
 const TOO_MUCH = 'it holds too much memory';
 
 const { memoryUsage } = process;
@@ -31,6 +36,9 @@ function liveShare() {
   collectGarbage();
   grown = 0;
   const { heapUsed, external, rss } = memoryUsage();
+  // Otherwise what has been freed would hide the next growth.
+  if (rss < resident) discharge(resident - rss);
+  resident = rss;
   // The pages of a buffer that was never written take no memory.
   return Math.min(heapUsed + external, rss) / limit;
 }
@@ -42,18 +50,50 @@ function discharge(bytes) {
   for (const [version, charge] of charges) charges.set(version, charge * (1 - bytes / total));
 }
 
-/** Charges the growth since the last measurement. @param {Instance} [instance] The one that has just run. */
-function measure(instance) {
+/**
+ * Fails calls of a version until the process is safe. The memory of a failed call can stay in use for a while, as when a request
+ * refers to it; further calls then fail only near the limit.
+ * @param {Instance} instance The one that has just grown, which fails first.
+ * @param {number} growth
+ */
+function relieve(instance, growth) {
+  const victims = [instance, ...instance.busySiblings().reverse()];
+  for (let live = liveShare(); victims.length > 0; live = liveShare()) {
+    // Small buffers that have been freed stay resident, and a large one cannot use their space.
+    const isNearLimit = victims.length > 1 && resident + growth > limit * PEAK_MAX;
+    const isCritical = isNearLimit || (live > LIVE_CRITICAL && victims[0] === instance);
+    if (isCritical || live > LIVE_MAX) instance.onHarm(TOO_MUCH);
+    if (!isCritical) return;
+    victims.shift()?.onOutOfMemory();
+  }
+}
+
+/**
+ * Charges the growth since the last measurement.
+ * @param {Instance} [instance] The one that has just run.
+ * @param {boolean} [hasLoaded] It has loaded modules, which most calls do not.
+ */
+function measure(instance, hasLoaded) {
   const growth = -resident + (resident = memoryUsage.rss());
   if (growth < 0) discharge(-growth);
   if (growth <= 0 || instance === undefined) return;
   const charge = (charges.get(instance.version) ?? 0) + growth;
   charges.set(instance.version, charge);
   grown += growth;
-  if (resident < limit * HIGH || charge < limit * CULPRIT_MIN || grown < limit * COLLECT_AFTER) return;
-  const live = liveShare();
-  if (live > LIVE_MAX) instance.onHarm(TOO_MUCH);
-  if (live > LIVE_CRITICAL) instance.onOutOfMemory();
+  if (!hasLoaded) instance.callBytes += growth;
+  if (instance.callBytes >= LARGE_CALL_BYTES) instance.version.callBytes = Math.max(instance.version.callBytes, instance.callBytes);
+  if (resident + growth >= limit * HIGH && charge >= limit * CULPRIT_MIN && grown >= limit * COLLECT_AFTER) relieve(instance, growth);
+}
+
+/**
+ * Whether one more call of a version fits, if each running call takes as much as the largest of its version has.
+ * @param {Version} version
+ * @param {Iterable<Instance>} instances
+ */
+function hasRoomFor(version, instances) {
+  if (version.callBytes === 0) return true;
+  const expected = [...instances].reduce((sum, one) => sum + one.open.size * one.version.callBytes, 0);
+  return expected === 0 || expected + version.callBytes <= limit * LIVE_MAX;
 }
 
 function isHigh() {
@@ -82,4 +122,4 @@ function start(limitBytes) {
   measure();
 }
 
-module.exports = { TOO_MUCH, isExhausted, isHigh, measure, start };
+module.exports = { TOO_MUCH, hasRoomFor, isExhausted, isHigh, measure, start };

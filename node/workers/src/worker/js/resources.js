@@ -63,7 +63,8 @@ function release(instance) {
   const { held } = instance;
   held.timers.forEach(clear);
   held.timers.clear();
-  held.fetches?.abort();
+  // The pool of `fetch` may connect again at once, and that connection belongs to no instance.
+  calls.within(undefined, () => held.fetches?.abort());
   held.requests.forEach(closeSilently);
   for (const socket of held.sockets) {
     // A pooled socket may serve another instance now. Its pool must learn of its end.
@@ -137,6 +138,16 @@ function trackBodies() {
   }
 }
 
+/** What arrives for a `fetch` is a turn of the instance that has called it, which is thereby charged with the memory. */
+function trackArrivals() {
+  const { push } = net.Socket.prototype;
+  /** @param {unknown[]} values */
+  net.Socket.prototype.push = function trackedPush(...values) {
+    requests.contextOfFetch(this)?.scope.onEnter?.();
+    return Reflect.apply(push, this, values);
+  };
+}
+
 /** The connections and timers of `fetch` serve all instances, so it runs as the worker's own code. */
 function trackFetch() {
   const original = globalThis.fetch;
@@ -184,6 +195,7 @@ function trackProcess() {
 function start() {
   trackTimers();
   trackConnections();
+  trackArrivals();
   trackFetch();
   requests.trackFetch();
   trackProcess();

@@ -79,6 +79,7 @@ function loading(instance, body) {
     const now = calls.uptimeMs();
     beganMs += now - since;
     measureCpu(now);
+    memory.measure(instance, true);
     if (now - since >= LONG_TURN_MS) reportLongTurn(instance, 0, now - since);
     // Unlike the first load of an instance, one during a call is followed by no other frame.
     if (instance.target !== undefined) frames.send(frames.PONG, 0, '');
