@@ -62,7 +62,14 @@ export function undoPart({ after, counters = [], removeInserted }: UndoRequest):
     ...(counters.includes('stock') ? [] : [sold]),
     { document: { _id: HOSTILE }, reason: 'removed', field: '', values: {} },
   ];
-  const shared = { restored: 0, unchanged: 0, heldNotices: [], operation: '00000000000000ff', reachMs: REACH_MS, untilMs: NOW_MS };
+  const shared = {
+    restored: 0,
+    unchanged: 0,
+    heldNotices: [],
+    operation: '00000000000000ff',
+    reachMs: REACH_MS,
+    untilMs: NOW_MS,
+  };
   const triggers = [{ function: 'wallet', name: 'credit', runs: 6 }];
   const inserted = { removed: removeInserted ? 2 : 0, kept: removeInserted ? 0 : 2 };
   return after
