@@ -354,7 +354,7 @@ impl PersonalData for PersonalDataService {
             let service = self.clone();
             let erased = tokio::spawn(async move {
                 let act = person.act("user.erase");
-                let outcome = service.erase(&call.scope, person).await;
+                let outcome = call.outside_restore(service.erase(&call.scope, person)).await;
                 call.finish(act, outcome).await
             });
             response.silent_nodes = erased.await.map_err(|error| Status::internal(error.to_string()))??;

@@ -60,7 +60,7 @@ use access::Operator;
 /// The operators of a cluster, as one node knows them.
 pub struct Operators {
     store: ClusterStore,
-    auth: Arc<Auth>,
+    pub(crate) auth: Arc<Auth>,
     audit: Arc<Audit>,
     clock: Arc<dyn Clock>,
     limits: OperatorLimits,

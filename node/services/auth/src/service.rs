@@ -222,7 +222,7 @@ impl AuthRpc for AuthService {
         }
         let (user, act) = self.subject(&scope, &call, action, named).await?;
         let outcome = self.auth.set_disabled(&scope, &user.uid, asked.disabled);
-        let user = call.finish(act, outcome.await).await?;
+        let user = call.finish(act, call.outside_restore(outcome).await).await?;
         Ok(Response::new(proto::SetUserDisabledResponse { user: Some(shown(user)) }))
     }
 
@@ -235,7 +235,7 @@ impl AuthRpc for AuthService {
         let asked = request.into_inner();
         let named = (&*asked.uid, &*asked.username);
         let (user, act) = self.subject(&scope, &call, "user.delete", named).await?;
-        let outcome = self.auth.delete_user(&scope, &user.uid).await;
+        let outcome = call.outside_restore(self.auth.delete_user(&scope, &user.uid)).await;
         call.finish(act, outcome).await?;
         Ok(Response::new(proto::DeleteUserResponse { uid: user.uid }))
     }

@@ -261,6 +261,11 @@ impl Auth {
     ) -> AuthResult<()> {
         crate::passwords::check_new(password, &self.limits)?;
         let hash = self.passwords.hash(password.to_owned()).await?;
+        let change = Box::pin(self.store_password(scope, uid, hash, keep));
+        self.outside_restore((&scope.env, &scope.request_id), change).await
+    }
+
+    async fn store_password(&self, scope: &Scope, uid: &str, hash: String, keep: Option<&str>) -> AuthResult<()> {
         let user: UserRecord = self
             .store
             .update(

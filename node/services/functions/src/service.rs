@@ -328,7 +328,7 @@ impl Functions for FunctionService {
         let named: Vec<&str> = named.map(String::as_str).collect();
         let act = Act::new("function.configure", &args.name).with(named.join(","));
         let configured = self.deployer.configure(&call.scope, &args.name, variables, &secrets, &args.removed);
-        let live = call.finish(act, configured.await).await?;
+        let live = call.finish(act, call.outside_restore(configured).await).await?;
         Ok(Response::new(proto::ConfigureFunctionResponse { function: Some(self.shown(live, true)) }))
     }
 

@@ -95,17 +95,19 @@ impl UserAddresses for Rpc {
         let scope = self.auth.scope_of(&call)?;
         let user = self.auth.resolve_user(&scope, &asked.user).await;
         let uid = user.map_err(status_of)?.uid;
-        if asked.remove && self.auth.remove_link(&scope, &uid, &asked.address).await.map_err(status_of)? {
+        if asked.remove
+            && call.outside_restore(self.auth.remove_link(&scope, &uid, &asked.address)).await.map_err(status_of)?
+        {
             let act = Act::new("user.remove_address", &uid).with("link");
             call.audit(act).await;
             return self.list(&scope, uid).await;
         }
         let contact = Contact::parse(&asked.address).map_err(status_of)?;
         let (action, outcome) = if asked.remove {
-            let outcome = self.auth.remove_address(&scope, &uid, &contact).await;
+            let outcome = call.outside_restore(self.auth.remove_address(&scope, &uid, &contact)).await;
             ("user.remove_address", outcome)
         } else {
-            let outcome = self.auth.assign_address(&scope, &uid, &contact).await;
+            let outcome = call.outside_restore(self.auth.assign_address(&scope, &uid, &contact)).await;
             ("user.set_address", outcome)
         };
         let act = Act::new(action, &uid).with(contact.channel());

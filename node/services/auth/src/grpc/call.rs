@@ -136,6 +136,15 @@ impl Call {
         outcome.map_err(|error| error.into_status(self))
     }
 
+    /// Makes `change` as [`Auth::outside_restore`](crate::Auth::outside_restore) does.
+    pub async fn outside_restore<T, E: From<crate::AuthError>>(
+        &self,
+        change: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, E> {
+        let auth = &self.authenticator.operators.auth;
+        Box::pin(auth.outside_restore((&self.scope.env, &self.scope.request_id), change)).await
+    }
+
     /// Records a successful action in the audit log.
     pub async fn audit(&self, act: Act) {
         let env = &self.scope.env;

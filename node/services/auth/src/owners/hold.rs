@@ -1,4 +1,4 @@
-//! Refuses links and unlinks while a restore of the environment finishes.
+//! Refuses links, unlinks and revocations while a restore of the environment finishes.
 //!
 //! The restore stores a [`Hold`] and then reads the users for the last time. A request writes a user and then looks for the hold.
 //! So either the restore sees the change, or the request fails.
@@ -37,11 +37,26 @@ pub(crate) struct LastRestore(Option<i64>);
 fn held() -> AuthError {
     AuthError::new(
         Reason::Unavailable,
-        "accounts cannot be linked or unlinked while a restore of the environment finishes; try again",
+        "accounts and secrets cannot be changed while a restore of the environment finishes; try again",
     )
 }
 
 impl Auth {
+    /// Makes a change that restores keep, such as a revocation. It fails if a restore may have missed the change, so `change` must
+    /// be safe to repeat.
+    pub async fn outside_restore<T, E: From<AuthError>>(
+        &self,
+        (env, request_id): (&str, &str),
+        change: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, E> {
+        // Each check has its own time, because the change may take longer than a request.
+        let scope = || self.scope(env, request_id, self.limits.request_deadline, None);
+        let last = self.require_no_hold(&scope()?).await?;
+        let changed = change.await?;
+        self.require_no_restore_since(&scope()?, last).await?;
+        Ok(changed)
+    }
+
     /// Fails if a restore is finishing.
     pub(crate) async fn require_no_hold(&self, scope: &Scope) -> AuthResult<LastRestore> {
         let cluster = Scope { env: CLUSTER_ENV.to_owned(), ..scope.clone() };

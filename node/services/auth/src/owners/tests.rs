@@ -117,7 +117,7 @@ impl Shop {
 }
 
 #[tokio::test]
-async fn a_finishing_restore_refuses_an_unlink_until_its_hold_ends() {
+async fn a_finishing_restore_refuses_an_unlink_and_a_new_password_until_its_hold_ends() {
     let shop = Shop::new().await;
     let (auth, uid) = (&shop.auth, shop.alice.sub.as_str());
     shop.add("orders", doc! { "_id": 1, "_openid": uid }).await;
@@ -137,6 +137,8 @@ async fn a_finishing_restore_refuses_an_unlink_until_its_hold_ends() {
     let refused = auth.unlink(&shop.at(), &user, &linked, None).await;
     assert_eq!(refused.unwrap_err().reason, Reason::Unavailable);
     assert_eq!(shop.owners("orders"), [OPENID]);
+    let refused = auth.reset_password(&shop.at(), &user, "another-horse-2").await;
+    assert_eq!(refused.unwrap_err().reason, Reason::Unavailable);
 
     // A request that outlasts a whole hold fails too.
     let finished = lifecycle::FinishedRestore { env: ENV.to_owned(), ..Default::default() };
