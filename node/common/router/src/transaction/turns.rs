@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use yunbase_base::transact::TransactionCall;
 use yunbase_consensus::NodeId;
+use yunbase_docdb_core::fence::Conditions;
 
 use crate::Router;
 use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, TurnRequest};
@@ -94,6 +95,7 @@ impl Router {
             env: String::new(),
             group: 0,
             body: ForwardBody::Turns(request),
+            conditions: Conditions::default(),
             author: None,
             requester: None,
             session: None,
