@@ -37,6 +37,8 @@ mod undo;
 #[cfg(test)]
 mod arrays_test;
 #[cfg(test)]
+mod effects_test;
+#[cfg(test)]
 mod later_writes_test;
 #[cfg(test)]
 mod model_test;

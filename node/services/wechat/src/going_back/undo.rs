@@ -17,7 +17,6 @@ use crate::records::{NOTICES, ORDERS, Order, REFUNDS};
 
 /// How long after the acceptance of a notice the writes of its triggers are looked for.
 pub(super) const TRIGGER_DELAY_MS_MAX: i64 = 3_600_000;
-const ACTION: &str = "the undo";
 
 /// What one part of an undo does to payments and refunds.
 pub struct UndoneMoney<'a> {
@@ -99,7 +98,12 @@ impl<'a> UndoneMoney<'a> {
         let mut deliveries = std::mem::take(&mut self.deliveries);
         let findings = self.judge(&documents, is_only, &mut deliveries).await?;
         self.deliveries = deliveries;
-        self.records.refuse(ACTION, &findings)?;
+        self.records.refuse("the undo", &findings).map_err(|mut refusal| {
+            refusal
+                .message
+                .push_str(", or exclude the documents of these payments with --filter and correct them by hand");
+            refusal
+        })?;
         if !self.is_preview {
             self.hold(&findings, &self.deliveries).await?;
             self.mark_refunds(first_ms).await?;

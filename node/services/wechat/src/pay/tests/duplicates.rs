@@ -3,6 +3,8 @@
 use bson::doc;
 use futures::FutureExt as _;
 use yunbase_base::call::{Call, CallFuture, Execute};
+use yunbase_base::cluster::lifecycle::RECOVERIES;
+use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::system_store::SystemStore;
 
 use super::holds::ACCEPT;
@@ -302,4 +304,27 @@ async fn a_call_that_stops_waiting_cannot_retry_under_a_new_number() {
     assert_eq!(retry["result_code"], "FAIL");
     assert_eq!(slow.await["result_code"], "SUCCESS");
     assert_eq!(shop.posts(), 1);
+}
+
+#[tokio::test]
+async fn after_a_recovery_an_order_with_a_refund_gets_no_other_until_one_is_queried() {
+    let shop = Shop::with_paid_order().await;
+    shop.database.pass(1000);
+    let (store, cluster) = shop.wechat.store(&context(CLUSTER_ENV));
+    let recovery = doc! { "_id": "1", "at_ms": shop.database.now_unix_ms() };
+    store.insert(&cluster, RECOVERIES, &recovery).await.unwrap();
+    shop.database.pass(1000);
+    let respond_refunded = || {
+        shop.respond(200, with(paid(), "trade_state", "REFUND"));
+        shop.upstream.lock().next = Some((StatusCode::NOT_FOUND, json!({ "code": "RESOURCE_NOT_EXISTS" })));
+    };
+    respond_refunded();
+    let result = shop.call("refund", &request("r2")).await;
+    assert!(result["err_code_des"].as_str().unwrap().contains("already has a refund"), "{result}");
+    assert_eq!((shop.posts(), shop.database.documents(ENV, REFUNDS).len()), (0, 0));
+
+    shop.respond(200, refund("lost", "SUCCESS"));
+    shop.call("queryRefund", &json!({ "out_refund_no": "lost" })).await;
+    respond_refunded();
+    shop.assert_sent(&request("r2")).await;
 }
