@@ -319,14 +319,15 @@ test('access ends with the place in the form, and does not pass to a later opera
   assert.deepEqual(await ids({}, await addOperator(`developer@${env}`)), ['b', 'a']);
 });
 
-test("a form follows its collection's name, but not its environment's", async () => {
+test("a form keeps its collection from going, and does not pass to a later environment of its name", async () => {
   const inEnv = newName();
   await createEnv(inEnv);
   const { collection, ids } = await createForm([], { inEnv });
   const create = () => cli('db', 'collection', 'create', collection, '--env', inEnv);
-  await assert.rejects(async () => cli('db', 'collection', 'rename', collection, 'renamed', '--env', inEnv), /because it has a form/);
-  await cli('db', 'collection', 'drop', collection, '--yes', '--env', inEnv);
-  await create();
+  for (const words of [['rename', collection, 'renamed'], ['drop', collection, '--yes']]) {
+    await assert.rejects(cli('db', 'collection', ...words, '--env', inEnv), /because it has a form/);
+  }
+  await cli('db', 'delete', collection, '{}', '--many', '--yes', '--env', inEnv);
   assert.deepEqual(await ids(), []);
 
   await cli('env', 'delete', inEnv, '--yes');

@@ -1,4 +1,4 @@
-//! The `Bulk` service, and the checks that `Data` makes before a bulk update or a rename.
+//! The `Bulk` service, and the checks that `Data` makes before a bulk update, a rename or a drop.
 
 use std::time::Instant;
 
@@ -25,14 +25,18 @@ fn invalid(message: impl Into<String>) -> Failure {
     Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
 }
 
+fn in_use(message: String) -> Failure {
+    Failure::new(ErrorCode::DatabaseCollectionInUse, message, Retry::Never)
+}
+
 fn scope_of(call: &Call) -> Scope {
     Scope { env: call.env.clone(), request_id: call.request_id.clone() }
 }
 
-/// Whether an operation must wait for a look at the triggers of its collection.
+/// Whether an operation must wait for a look at the triggers or the form of its collection.
 pub(super) fn needs_check(op: &Op, choice: Choice) -> bool {
     match op {
-        Op::RenameCollection { .. } => true,
+        Op::RenameCollection { .. } | Op::DropCollection { .. } => true,
         Op::Update { update, .. } => update.multi && choice == Choice::Ask,
         _ => false,
     }
@@ -44,10 +48,15 @@ impl DataService {
         BulkServer::new(self.clone()).max_decoding_message_size(MESSAGE_BYTES_MAX)
     }
 
-    /// Refuses a call for which [`needs_check`] holds, if it would run or stop a trigger unasked.
+    /// Refuses a call for which [`needs_check`] holds, if it would run or stop a trigger unasked, or leave a form behind.
     pub(super) async fn check_dependents(&self, call: &Call) -> Result<(), Failure> {
-        if let Op::RenameCollection { collection, .. } = &call.op {
-            return self.check_rename(call, collection).await;
+        match &call.op {
+            Op::RenameCollection { collection, .. } => {
+                self.check_no_trigger(call, collection).await?;
+                return self.check_no_form(call, collection).await;
+            }
+            Op::DropCollection { collection } => return self.check_no_form(call, collection).await,
+            _ => {}
         }
         let records = self.triggers_of(call, TriggerKind::Update).await?;
         if records.is_empty() {
@@ -57,22 +66,26 @@ impl DataService {
         checked.triggers.first().map_or(Ok(()), |trigger| Err(triggers::undecided(trigger)))
     }
 
-    /// Triggers and forms name their collection, and would stop working without a word.
-    async fn check_rename(&self, call: &Call, collection: &str) -> Result<(), Failure> {
+    /// A trigger follows a name, and would miss the changes under the new one.
+    async fn check_no_trigger(&self, call: &Call, collection: &str) -> Result<(), Failure> {
         let records = triggers::of_collection(&self.dependents.documents, &scope_of(call), collection).await?;
-        let message = if let Some(ChangeRecord { function, trigger, .. }) = records.first() {
-            let name = &trigger.name;
-            format!(
-                "collection `{collection}` cannot be renamed, because trigger `{name}` of function `{function}` follows it; first deploy the trigger with the new name, or remove it"
-            )
-        } else if forms::exists(&self.dependents.store, &self.dependents.map, &call.env, collection).await? {
-            format!(
-                "collection `{collection}` cannot be renamed, because it has a form; remove the form, and set it again after the rename"
-            )
-        } else {
+        let Some(ChangeRecord { function, trigger, .. }) = records.first() else {
             return Ok(());
         };
-        Err(Failure::new(ErrorCode::DatabaseCollectionInUse, message, Retry::Never))
+        let name = &trigger.name;
+        Err(in_use(format!(
+            "collection `{collection}` cannot be renamed, because trigger `{name}` of function `{function}` follows it; first deploy the trigger with the new name, or remove it"
+        )))
+    }
+
+    /// A form that is left behind would open the next collection of this name to its editors.
+    async fn check_no_form(&self, call: &Call, collection: &str) -> Result<(), Failure> {
+        match forms::exists(&self.dependents.store, &self.dependents.map, &call.env, collection).await? {
+            true => Err(in_use(format!(
+                "collection `{collection}` cannot be renamed or dropped, because it has a form; remove the form first"
+            ))),
+            false => Ok(()),
+        }
     }
 
     /// The triggers that can run for changes of this kind in the collection of `call`.

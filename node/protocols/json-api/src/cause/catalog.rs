@@ -14,7 +14,7 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("partial_write", "the write stopped after changing {count} documents; undo operation {operation} before you repeat it, or exclude those documents: {cause}"),
     ("at_document", "cannot change the document with _id {id}: {cause}"),
     ("rename_trigger", "collection `{collection}` cannot be renamed, because trigger `{name}` of function `{function}` follows it; first deploy the trigger with the new name, or remove it"),
-    ("rename_form", "collection `{collection}` cannot be renamed, because it has a form; remove the form, and set it again after the rename"),
+    ("collection_has_form", "collection `{collection}` cannot be renamed or dropped, because it has a form; remove the form first"),
     // Documents, collections and indexes.
     ("duplicate_key", "another document of collection '{collection}' has the same value in unique index '{index}'"),
     ("duplicate_id", "a document with this _id already exists in collection '{collection}'; choose another _id"),

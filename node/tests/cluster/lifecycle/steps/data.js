@@ -46,7 +46,7 @@ const KINDS = {
   dropCollection: {
     weight: 3,
     takes: ['env', 'collection'],
-    when: collectionOf,
+    when: (model, step) => collectionOf(model, step) && !model.live[step.env].forms[step.collection],
     run: (system, { env, collection }) => system.execute(env, { dropCollection: { collection } }),
     apply: (model, { env, collection }) => model.drop(env, collection),
   },
