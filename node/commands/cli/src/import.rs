@@ -1,7 +1,7 @@
 //! `yunbase db import`: imports the rows of a file, or the collections of a mongodump, as documents.
 //!
 //! Memory use is bounded by the batches in flight. An invalid row is set aside with its error and does not stop the
-//! import. With a checkpoint file, an interrupted import resumes where it stopped, and no row is stored twice.
+//! import. Repeating an interrupted import stores no row twice. With a checkpoint file, it also resumes where it stopped.
 
 mod archive;
 mod batch;
@@ -15,6 +15,7 @@ mod preview;
 mod room;
 mod rows;
 mod stored;
+mod unfinished;
 
 use std::fs::File;
 use std::io::BufWriter;
@@ -47,6 +48,7 @@ use metadata::Wanted;
 use pipeline::{Import, read_ahead};
 use room::Room;
 use stored::Stored;
+use unfinished::Unfinished;
 
 /// What to do with a row whose `_id` exists already.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -228,6 +230,7 @@ impl ImportArgs {
             bytes_before: 0,
             room: None,
             is_in_doubt: false,
+            unfinished: None,
         };
         let choice = self.choice_of_triggers(target, &parts, dry_run).await?;
         let client = triggers::connect(target, choice).await?.with_new_operation();
@@ -241,6 +244,9 @@ impl ImportArgs {
         }
         import.flush_rejects()?;
         outcome?;
+        if let Some(Err(error)) = import.unfinished.take().map(Unfinished::finish) {
+            import.say(&format!("cannot delete the record of this import: {error}"));
+        }
         Ok(import.report)
     }
 
@@ -320,6 +326,16 @@ impl ImportArgs {
         let settled = import.checkpoint.rows;
         let resumed = import.checkpoint.begin_part(&part.path);
         import.save()?;
+        if let Some(collection) = self.collection.clone()
+            && !dry_run
+            && self.resume.is_none()
+            && self.id_seed.is_none()
+        {
+            let (env, path) = (target.env.clone(), part.path.clone());
+            let begun = tokio::task::spawn_blocking(move || Unfinished::begin(&env, &collection, &path)).await;
+            // A user without a home directory can still import; a failure then says how to go on.
+            import.unfinished = begun.ok().and_then(Result::ok);
+        }
         let writer = Writer {
             client: client.clone(),
             conflict: if opened.findings.as_ref().is_some_and(|found| found.inserts_only) {
@@ -329,6 +345,7 @@ impl ImportArgs {
             },
             dry_run,
             resumed,
+            seeded_ids: import.unfinished.as_ref().map(|unfinished| unfinished.ids),
             stable_ids: self.id_seed.clone().or_else(|| self.resume.is_some().then(|| name.clone())),
         };
         let limit = self.limit.map_or(u64::MAX, |limit| limit.saturating_sub(settled));

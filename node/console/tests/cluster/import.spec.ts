@@ -204,6 +204,32 @@ test('a workbook keeps later sales, and CSV overwrites them only on request', as
   await expectStored(call, collection, [tea(100)]);
 });
 
+test('repeating an interrupted import stores no row twice', async ({ page }, info) => {
+  const call = await apiOf();
+  const collection = await newCollection(call);
+  await writeFile(info.outputPath('a.csv'), 'n\na\nb\n');
+  const start = async () => {
+    const dialog = await choose(page, collection, info.outputPath('a.csv'));
+    await expect(dialog).toContainText('UTF-8');
+    await dialog.getByRole('button', { name: 'Import', exact: true }).click();
+  };
+  await signIn(page);
+  // The rows are stored, but the page is left before it gets the response.
+  let isStored = false;
+  await page.route('**/yunbase.v1.Data/Execute', async (route) => {
+    if (route.request().postData()?.includes('"insert"')) isStored = (await route.fetch()).ok();
+    else await route.continue();
+  });
+  await start();
+  await expect.poll(() => isStored).toBe(true);
+  page.on('dialog', (question) => question.accept());
+  await page.goto('about:blank');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+  await start();
+  await expect(page.getByText('Imported 0, skipped 2, 0 with errors.')).toBeVisible();
+  await expectStored(call, collection, [{ n: 'a' }, { n: 'b' }]);
+});
+
 test('a table is not compared with a system collection', async ({ request }) => {
   const { username, password } = await addOperator(await apiOf(), 'developer');
   const base = `${cluster?.http[0]}/yunbase.v1`;

@@ -19,6 +19,7 @@ use yunbase_transfer::read::{Change, Edit, bson_rows};
 
 use super::Conflict;
 use super::rows::Row;
+use super::unfinished::SeededIds;
 use crate::failure::CliError;
 
 /// Rows of all batches that are written at once when they are written one by one.
@@ -83,6 +84,8 @@ struct Good {
     collection: Arc<str>,
     bytes: Bytes,
     change: Option<Change>,
+    /// The `_id` is from the import's seed, so a document that has it is this row, stored by an interrupted run.
+    is_seeded: bool,
     /// The `_id` in the encoding in which equal ones are equal, if there is one.
     key: Option<Vec<u8>>,
 }
@@ -108,6 +111,8 @@ pub(super) struct Writer {
     pub(super) resumed: bool,
     /// Make `_id`s from this name and the row's place, so that a row that is read again is the same document.
     pub(super) stable_ids: Option<String>,
+    /// The same for an import without a checkpoint.
+    pub(super) seeded_ids: Option<SeededIds>,
 }
 
 impl Writer {
@@ -126,6 +131,7 @@ impl Writer {
                     number: row.number,
                     line: row.line,
                     collection: row.collection,
+                    is_seeded: self.seeded_ids.is_some() && !has_id(&bytes),
                     bytes: self.with_id(bytes, row.number),
                     change: row.change,
                     key: None,
@@ -247,6 +253,9 @@ impl Writer {
 
     /// What becomes of a row whose `_id` exists, if that takes no write.
     fn without_writing(&self, row: &Good, stored: Option<&Bytes>) -> Option<Settled> {
+        if row.is_seeded {
+            return Some(Settled::Skipped);
+        }
         if self.resumed && stored.is_some_and(|stored| row.is_stored_as(stored)) {
             return Some(Settled::Written);
         }
@@ -295,26 +304,23 @@ impl Writer {
     }
 
     fn with_id(&self, document: Bytes, row: u64) -> Bytes {
-        let Some(name) = &self.stable_ids else {
-            return document;
+        let id = match (&self.stable_ids, self.seeded_ids) {
+            (None, None) => return document,
+            _ if has_id(&document) => return document,
+            (Some(name), _) => blake3::hash(format!("{name}\n{row}").as_bytes()).to_hex()[..32].to_owned(),
+            (None, Some(ids)) => ids.id(row, &document),
         };
-        let has_id =
-            RawDocument::from_bytes(&document).is_ok_and(|document| matches!(document.get("_id"), Ok(Some(_))));
-        if has_id {
-            return document;
-        }
-        let hash = blake3::hash(format!("{name}\n{row}").as_bytes());
-        in_front(&rawdoc! {"_id": &hash.to_hex()[..32]}, &document)
+        in_front(&rawdoc! {"_id": id}, &document)
     }
 
     async fn write_row(&self, collection: &Collection<Document>, mut row: Good) -> Result<Settled, CliError> {
         let id = id_and_key(&row.bytes).map(|(id, _)| id);
         let written = match (row.change.take(), &id, self.conflict) {
             (Some(change), ..) => self.change(collection, change, &row).await,
-            (_, Some(id), Conflict::Replace) => {
+            (_, Some(id), Conflict::Replace) if !row.is_seeded => {
                 collection.put_raw(id, row.bytes.clone()).await.map(|_| Settled::Written)
             }
-            (_, Some(id), Conflict::Merge) => self.merge(collection, id, &row).await,
+            (_, Some(id), Conflict::Merge) if !row.is_seeded => self.merge(collection, id, &row).await,
             _ => collection.insert_raw(vec![row.bytes.clone()]).await.map(|_| Settled::Written),
         };
         let error = match written {
@@ -331,7 +337,7 @@ impl Writer {
             if self.resumed && row.is_stored_as(&stored) {
                 return Ok(Settled::Written);
             }
-            if self.conflict == Conflict::Skip {
+            if self.conflict == Conflict::Skip || row.is_seeded {
                 return Ok(Settled::Skipped);
             }
         }
@@ -436,6 +442,10 @@ fn waves(rows: Vec<Good>) -> Vec<Vec<Good>> {
         waves[wave].push(row);
     }
     waves
+}
+
+fn has_id(document: &[u8]) -> bool {
+    RawDocument::from_bytes(document).is_ok_and(|document| matches!(document.get("_id"), Ok(Some(_))))
 }
 
 fn id_and_key(document: &[u8]) -> Option<(Bson, Vec<u8>)> {

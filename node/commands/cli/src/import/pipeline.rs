@@ -15,6 +15,7 @@ use super::batch::{Batch, Done, Rejection, Writer};
 use super::checkpoint::Checkpoint;
 use super::room::Room;
 use super::rows::{Row, Rows};
+use super::unfinished::Unfinished;
 use crate::exit::Exit;
 use crate::failure::CliError;
 use crate::progress::Progress;
@@ -45,10 +46,12 @@ pub(super) struct Import {
     pub(super) room: Option<Room>,
     /// Whether a write has failed that may have taken effect.
     pub(super) is_in_doubt: bool,
+    /// Set while an import without a checkpoint is writing.
+    pub(super) unfinished: Option<Unfinished>,
 }
 
 /// What an import that has failed leaves in the database, and how to continue it.
-fn stored_note(written: u64, is_in_doubt: bool, has_checkpoint: bool) -> String {
+fn stored_note(written: u64, is_in_doubt: bool, has_checkpoint: bool, is_recorded: bool) -> String {
     let stored = format!("{written} documents were stored before the import stopped");
     let stored = match is_in_doubt {
         true => format!("at least {stored}, and the writes that failed may have stored more"),
@@ -56,6 +59,9 @@ fn stored_note(written: u64, is_in_doubt: bool, has_checkpoint: bool) -> String 
     };
     let next = match has_checkpoint {
         true => "run the same command again to continue; no row is stored twice",
+        false if is_recorded => {
+            "to continue, run the command again on this machine, with --conflict skip if it has no --conflict; no row is stored twice"
+        }
         false => {
             "they are kept; if all rows have an _id, repeat with --conflict skip; otherwise remove them first, or they are stored twice"
         }
@@ -186,7 +192,7 @@ impl Import {
     pub(super) fn say_stored(&self) {
         let (written, has_checkpoint) = (self.report.written, self.resume.is_some());
         if written > 0 || self.is_in_doubt {
-            eprintln!("{}", stored_note(written, self.is_in_doubt, has_checkpoint));
+            eprintln!("{}", stored_note(written, self.is_in_doubt, has_checkpoint, self.unfinished.is_some()));
         }
     }
 
@@ -266,10 +272,10 @@ mod tests {
 
     #[test]
     fn a_write_of_unknown_outcome_makes_the_count_a_lower_bound() {
-        let note = stored_note(7, true, true);
+        let note = stored_note(7, true, true, false);
         assert!(note.starts_with("at least 7 documents"), "{note}");
         assert!(note.contains("may have stored more; run the same command"));
-        let note = stored_note(7, false, false);
+        let note = stored_note(7, false, false, false);
         assert!(note.starts_with("7 documents"), "{note}");
         assert!(note.contains("--conflict skip; otherwise remove them first"));
     }

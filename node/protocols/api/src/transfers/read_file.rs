@@ -14,7 +14,7 @@ use tokio::runtime::Handle;
 use yunbase_base::ejson::{Dialect, write_document};
 use yunbase_base::roles::{self, Action};
 use yunbase_net::status::status_of;
-use yunbase_transfer::read::{Change, Destination, Existing, Input, Message, Options, Place, inspect_for};
+use yunbase_transfer::read::{Change, Destination, Existing, IdSeed, Input, Message, Options, Place, inspect_for};
 
 use super::error::Error;
 use super::stored::Stored;
@@ -29,6 +29,8 @@ struct Parameters {
     options: Option<String>,
     /// The most rows to return.
     limit: Option<usize>,
+    /// With it, each row without an `_id` is offered one.
+    id_seed: Option<String>,
 }
 
 /// The options that say where the rows will be written.
@@ -71,6 +73,7 @@ fn read(
 ) -> Result<(), Error> {
     let options = Options { temporary_directory: Some(folder), ..parse_options(parameters.options.as_deref())? };
     let merges = destination.as_ref().is_some_and(|to| to.existing == Existing::Merge);
+    let seed = parameters.id_seed.as_deref().map(str::parse::<IdSeed>).transpose().map_err(Error::invalid)?;
     let input = Input::opened(file)?.named(&parameters.name);
     let plan = inspect_for(input, &options, destination)?;
     writeln!(out, "{}", json!({"findings": plan.findings()}))?;
@@ -81,6 +84,9 @@ fn read(
         text.clear();
         let written = row.document.and_then(|bytes| {
             canonical(&bytes, &mut text)?;
+            if let Some(seed) = seed.filter(|_| row.id_bytes.is_none()) {
+                text.push_str(&format!(r#","new_id":"{}""#, seed.id(number, &[])));
+            }
             if let Some(change) = &row.change {
                 write_change(change, &mut text)?;
             }

@@ -8,6 +8,7 @@ import type { Control, Outcome } from '../tasks';
 import { LongText } from '../transfer/longText';
 import { reasonText } from './reasons';
 import { type Row, read, type Source } from './rows';
+import { begin, finish } from './unfinished';
 import { type Target, type Written, writeRows } from './write';
 
 /** The most rows in one request. */
@@ -40,7 +41,7 @@ export async function importFile(source: Source, target: Target, control: Contro
   const writeAll = async (): Promise<void> => {
     await checkRoom({ env: target.env, importBytes: source.file.size });
     let checkedAt = performance.now();
-    const { findings, parts } = await read(source, control.signal);
+    const { findings, parts } = await read({ ...source, idSeed: begin(source) }, control.signal);
     const policy = findings.inserts_only ? 'reject' : target.policy;
     for await (const { rows, share } of parts) {
       for (let at = 0; at < rows.length; at += BATCH_ROWS) {
@@ -59,6 +60,7 @@ export async function importFile(source: Source, target: Target, control: Contro
         if (!(await control.goesOn({ documents: counts.written + counts.skipped + counts.rejected, share }))) return;
       }
     }
+    finish(source);
   };
   try {
     await writeAll();

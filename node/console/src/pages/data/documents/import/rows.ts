@@ -13,6 +13,8 @@ export interface Source {
   env: string;
   file: File;
   options: Options;
+  /** Gives an `_id` to each row that has none. */
+  idSeed?: string;
 }
 
 /** What was detected. */
@@ -44,6 +46,7 @@ interface SentRow extends Changes {
   row: number;
   line: number | null;
   document?: unknown;
+  new_id?: string;
   error?: Problem;
   text?: string;
 }
@@ -58,6 +61,8 @@ export interface Row extends Changes {
   /** Undefined when there is a problem. */
   document?: Value;
   problem?: unknown;
+  /** The `_id` is from the import's seed, so a document that has it is this row, stored by an interrupted run. */
+  isSeeded?: boolean;
 }
 
 export interface Reading {
@@ -70,9 +75,9 @@ export interface Reading {
 const PART_BYTES = 128 * 1024;
 
 /** Has a node read the first `limit` rows, or all. Throws if it refuses the file. */
-export async function read({ env, file, options }: Source, signal: AbortSignal, limit?: number): Promise<Reading> {
+export async function read({ env, file, options, idSeed }: Source, signal: AbortSignal, limit?: number): Promise<Reading> {
   const query = { env, name: file.name, options: JSON.stringify(options), ...(limit ? { limit: String(limit) } : {}) };
-  const result = await send('ReadFile', query, file, signal);
+  const result = await send('ReadFile', idSeed ? { ...query, id_seed: idSeed } : query, file, signal);
   const first = await linesFrom(result, 0);
   const { findings } = JSON.parse(first.lines.shift() ?? '') as { findings: Findings };
   async function* parts(): Reading['parts'] {
@@ -98,5 +103,7 @@ function rowOf(text: string): Row {
   const row = parseJson(text) as SentRow;
   const place = { number: row.row, line: row.line ?? undefined };
   if (row.error) return { ...place, text: row.text ?? '', problem: new Refusal(row.error) };
-  return { ...row, ...place, text, document: decode(row.document) };
+  const document = decode(row.document);
+  if (!row.new_id || document.type !== 'object') return { ...row, ...place, text, document };
+  return { ...place, text, isSeeded: true, document: { ...document, fields: [['_id', decode(row.new_id)], ...document.fields] } };
 }

@@ -50,6 +50,12 @@ test('what is wrong with a row is told of that row', async () => {
   expect([...stored.keys()]).toEqual(['a', 'c']);
 });
 
+test.each(['reject', 'replace'] as const)('a row that an interrupted run has stored is skipped with %s', async (policy) => {
+  const seeded = rows({ _id: 'a', n: 'new' }, { _id: 'c', n: 'c' }).map((row) => ({ ...row, isSeeded: true }));
+  expect(await writeRows(target(policy), seeded)).toEqual({ written: 1, skipped: 1, rejected: [] });
+  expect(stored.get('a')).toMatchObject({ n: 'old' });
+});
+
 test('a document that is there can stay', async () => {
   const { written, skipped, rejected } = await writeRows(target('skip'), some());
   expect([written, skipped, rejected.length]).toEqual([1, 2, 1]);

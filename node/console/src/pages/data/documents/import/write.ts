@@ -126,8 +126,9 @@ async function existing({ env, collection }: Target, ready: readonly Ready[]): P
 }
 
 async function writeOne(target: Target, one: Ready, isKnown: boolean): Promise<'written' | 'skipped'> {
-  const { env, collection, policy } = target;
+  const { env, collection } = target;
   const { document, id, row } = one;
+  const policy = row.isSeeded ? 'skip' : target.policy;
   const own = database(env, target.operation);
   if (row.change) {
     if (typeof row.change !== 'object') return 'skipped';
