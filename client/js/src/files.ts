@@ -110,30 +110,32 @@ function sign(attempt: Attempt, files: Wanted[]): Promise<Link[]> {
 }
 
 function download(session: Session, fileID: string, task: Task) {
-  return session.run(READ_ROUNDS, async (attempt) => {
-    const [link] = await sign(attempt, [fileID]);
+  return session.run(READ_ROUNDS, (attempt) => sign(attempt, [fileID]).then(([link]) => {
     if (link?.failure) throw link.failure;
     const url = String(link?.url);
     const atNode = url.indexOf(`${attempt.base}/`) === 0 ? attempt : undefined;
-    const { statusCode, tempFilePath } = await task.transfer<WechatMiniprogram.DownloadFileSuccessCallbackResult>(
+    const transfer = task.transfer<WechatMiniprogram.DownloadFileSuccessCallbackResult>(
       atNode,
       (options) => wx.downloadFile({ ...options, url }),
       true,
     );
-    checkTransfer(statusCode, '');
-    return { tempFilePath, statusCode };
-  });
+    return transfer.then(({ statusCode, tempFilePath }) => {
+      checkTransfer(statusCode, '');
+      return { tempFilePath, statusCode };
+    });
+  }));
 }
 
 type SendFile = (attempt: Attempt, path: string, header: Record<string, string>) => Promise<{ status: number; text: string }>;
 
 /** Obtains a ticket for `cloudPath`, has `sendFile` present it with the content, and returns the file id. */
 function upload(session: Session, cloudPath: string, sendFile: SendFile): Promise<string> {
-  return session.run(READ_ROUNDS, async (attempt) => {
-    const ticket = await attempt.action<{ fileId: string; token: string }>('storage.getUploadMetadata', { path: cloudPath });
-    const { status, text } = await sendFile(attempt, storagePath(ticket.fileId, attempt.credentials.env), { authorization: ticket.token });
-    checkTransfer(status, text);
-    return ticket.fileId;
+  return session.run(READ_ROUNDS, (attempt) => {
+    const ticket = attempt.action<{ fileId: string; token: string }>('storage.getUploadMetadata', { path: cloudPath });
+    return ticket.then(({ fileId, token }) => sendFile(attempt, storagePath(fileId, attempt.credentials.env), { authorization: token }).then(({ status, text }) => {
+      checkTransfer(status, text);
+      return fileId;
+    }));
   });
 }
 

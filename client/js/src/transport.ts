@@ -10,10 +10,8 @@ import { load, save } from './store';
 const RETRY_MS_MAX = 60_000;
 /** Longer than the server's own deadline of 14 seconds, whose error says more than a timeout does. */
 const REQUEST_TIMEOUT_MS = 16_000;
-/** A slow connection sends this many characters of a body in a second. */
+/** The server's deadline begins when the body has arrived, so a second is added for this many characters of it. */
 const SLOW_CHARACTERS_PER_S = 4096;
-/** The server's deadline begins when the body has arrived, so this time is added. */
-const sendingMs = (body: unknown) => (typeof body === 'string' ? 1000 * Math.floor(body.length / SLOW_CHARACTERS_PER_S) : 0);
 /** The pause after every address has failed once. It doubles with each round. */
 const FIRST_PAUSE_MS = 200;
 /** The mean pause after a busy node's first refusal, which means seconds of backlog. It doubles with each refusal. */
@@ -185,13 +183,14 @@ export class Transport {
       if (isCutOff()) throw unreachable('interrupted', true);
       const age = request.statesAge ? budget.age() : {};
       const remainingMs = budget.admit();
+      const length = typeof request.body === 'string' ? request.body.length : 0;
       const task = wx.request({
         url: base + request.path,
         method: request.method ?? 'POST',
         header: { 'content-type': 'application/json', ...request.header, ...age },
         data: request.body,
         dataType: '其他',
-        timeout: request.timeoutMs ?? Math.min(REQUEST_TIMEOUT_MS + sendingMs(request.body), remainingMs),
+        timeout: request.timeoutMs ?? Math.min(REQUEST_TIMEOUT_MS + 1000 * Math.floor(length / SLOW_CHARACTERS_PER_S), remainingMs),
         success: ({ statusCode, data, header }) => {
           budget.retryAfterS = Number(headerOf(header, 'retry-after'));
           const refusal = refusalOf(header);

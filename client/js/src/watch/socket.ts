@@ -69,10 +69,9 @@ export class Socket {
     this.expectMessage();
   }
 
-  static async open(attempt: Attempt): Promise<Socket> {
-    const { signStr, secretVersion } = await attempt.action<Members>('auth.wsWebSign', {});
-    const socket = new Socket(attempt);
-    return new Promise((resolve, reject) => {
+  static open(attempt: Attempt): Promise<Socket> {
+    return attempt.action<Members>('auth.wsWebSign', {}).then(({ signStr, secretVersion }) => new Promise((resolve, reject) => {
+      const socket = new Socket(attempt);
       socket.onClose = reject;
       socket.onMessage = (message) => {
         if (message.msgData?.code) socket.close(failureOfMessage(message));
@@ -81,7 +80,7 @@ export class Socket {
       const login = { requestId: 'login', msgType: 'LOGIN', msgData: { envId: socket.env }, exMsgData: { signStr, secretVersion } };
       // WeChat cannot close a socket that is still connecting.
       socket.task.onOpen(() => (socket.closed ? socket.release() : socket.send(login)));
-    });
+    }));
   }
 
   isOpen(): boolean {
