@@ -66,6 +66,7 @@ const defaults: Answers = {
   'Jobs/ListJobs': () => ({ nodes: [1, 2, 3].map((id) => ({ node: id, jobs: [backgroundJob('timers')] })) }),
   'Space/GetSpace': () => ({ nodes: [1, 2, 3].map((id) => nodeSpace(id)) }),
   'Space/CheckRoom': () => ({}),
+  'Bulk/CheckTriggers': () => ({ triggers: [] }),
   'Certificates/GetCertificateStatus': () => certificate(),
   'Payments/GetPayStatus': () => payStatus(),
   'Deletions/ListDeletedEnvironments': () => ({ environments: [] }),

@@ -4,7 +4,7 @@
 // another node when theirs dies.
 import { call } from './call';
 import { ApiError, isError } from './error';
-import type { CallOptions } from './transport';
+import type { CallOptions, Triggers } from './transport';
 import type { Request as DataRequest, Failure, Response } from './types';
 
 type Input<K extends keyof DataRequest> = NonNullable<DataRequest[K]>;
@@ -50,10 +50,10 @@ export type Database = {
 };
 
 /** The database of an environment. Writes with the same `operationName`, from `newOperation`, are one operation in the history. */
-export function database(env: string, operationName?: string): Database {
+export function database(env: string, operationName?: string, triggers?: Triggers): Database {
   return new Proxy({} as Database, {
     get: (_, operation: Operation) => (input: object, options?: CallOptions) =>
-      execute(env, operationName, operation, input, options),
+      execute(env, operationName, operation, input, triggers ? { ...options, triggers } : options),
   });
 }
 

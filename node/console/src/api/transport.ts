@@ -14,6 +14,9 @@ const PAUSE_MS = 250;
 
 export type Method = keyof Methods;
 
+/** Whether change triggers see a write. */
+export type Triggers = 'run' | 'skip';
+
 export interface CallOptions {
   /** Ends the call. */
   signal?: AbortSignal | undefined;
@@ -23,11 +26,15 @@ export interface CallOptions {
   repeatable?: boolean | undefined;
   /** Only this node is asked, by its origin: see `callEach`. */
   node?: string | undefined;
+  /** Without it, the cluster refuses a bulk update that would run a trigger. */
+  triggers?: Triggers | undefined;
 }
 
 /** Methods of which the name does not say that they only look. */
 const OTHER_READS: ReadonlySet<string> = new Set<Method>([
   'Backups/GetBackupSchedule',
+  'Bulk/CheckTriggers',
+  'Bulk/CheckWrite',
   'Certificates/GetCertificateStatus',
   'Cluster/Digest',
   'Cluster/RecentDenials',
@@ -94,6 +101,7 @@ export async function post<M extends Method>(
   const body = stringifyJson(request);
   const headers: Record<string, string> = { 'content-type': 'application/json' };
   if (options.token) headers.authorization = `Bearer ${options.token}`;
+  if (options.triggers) headers['yunbase-triggers'] = options.triggers;
 
   let last: ApiError | undefined;
   for (let round = 0; round < ROUNDS_MAX; round += 1) {

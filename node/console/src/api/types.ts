@@ -424,7 +424,10 @@ export interface ChangePositionInput {
 export interface ChangeTrigger {
   name: string;
   collection: string;
-  /** Any of `insert`, `update`, `delete`; empty = all. */
+  /**
+   * Any of `insert`, `update`, `delete` and `enter`, which is an insert or update that makes a document match; empty = the
+   * first three.
+   */
   kinds: string[];
   /** A query in Extended JSON that the document must match: after the change or, for a delete, before it. */
   filter: string;
@@ -438,7 +441,10 @@ export interface ChangeTrigger {
 export interface ChangeTriggerInput {
   name?: string | undefined;
   collection?: string | undefined;
-  /** Any of `insert`, `update`, `delete`; empty = all. */
+  /**
+   * Any of `insert`, `update`, `delete` and `enter`, which is an insert or update that makes a document match; empty = the
+   * first three.
+   */
   kinds?: string[] | undefined;
   /** A query in Extended JSON that the document must match: after the change or, for a delete, before it. */
   filter?: string | undefined;
@@ -458,6 +464,34 @@ export interface CheckRoomRequest {
 }
 
 export type CheckRoomResponse = Record<string, never>;
+
+export interface CheckTriggersRequest {
+  env?: string | undefined;
+  collection?: string | undefined;
+  /** Whether the writes can change stored documents, besides adding new ones. */
+  updates?: boolean | undefined;
+  /** `run`, `skip`, or empty if the caller has not chosen. */
+  triggers?: string | undefined;
+}
+
+export interface CheckTriggersResponse {
+  triggers: TriggerRuns[];
+}
+
+/** At most one of `update`, `remove` may be set. */
+export interface CheckWriteRequest {
+  env?: string | undefined;
+  update?: Update | undefined;
+  remove?: Remove | undefined;
+}
+
+export interface CheckWriteResponse {
+  matched: number;
+  /** Those of the matches that would change or be removed. */
+  modified: number;
+  /** The triggers that would run. */
+  triggers: TriggerRuns[];
+}
 
 /** Status of the file content stored on a node. */
 export interface ChunksStatus {
@@ -3415,7 +3449,10 @@ export interface RollbackPlan {
   changes: RollbackDifference[];
   /** Changed files of a site that are not listed. At most 100 are. */
   omittedFiles: number;
-  /** The variables of a function that had other values when that version was last live. A rollback does not change them. */
+  /**
+   * The variables of a function that had other values when that version was last live. A rollback does not change them.
+   * Their values are left empty, because one may have become a secret.
+   */
   keptVariables: RollbackDifference[];
   /** The function has variables, and an earlier release did not record those of that version. */
   variablesUnknown: boolean;
@@ -4239,6 +4276,13 @@ export interface TrialUser {
   loginType?: string | undefined;
 }
 
+export interface TriggerRuns {
+  function: string;
+  name: string;
+  /** How often it would run. 0 in the response of `CheckTriggers`, which does not know the documents. */
+  runs: number;
+}
+
 export interface TryRulesRequest {
   env?: string | undefined;
   /** `_sys.files` stands for all files. */
@@ -4682,6 +4726,13 @@ export interface Methods {
   'Backups/StartRestore': { request: StartRestoreRequestInput; answer: RestorePlan };
   /** Lists the latest restore that `StartRestore` began for each environment. */
   'Backups/ListRestores': { request: ListRestoresRequest; answer: ListRestoresResponse };
+  /** Tries an update or a removal on each of its matches, and writes nothing. It fails as the write would. */
+  'Bulk/CheckWrite': { request: CheckWriteRequest; answer: CheckWriteResponse };
+  /**
+   * Lists the change triggers that a series of writes, such as an import, could run. If there are any, it fails with
+   * TRIGGERS_UNDECIDED unless `triggers` is set. Send the same value with each write, in the header `yunbase-triggers`.
+   */
+  'Bulk/CheckTriggers': { request: CheckTriggersRequest; answer: CheckTriggersResponse };
   /** Describes the certificate and its renewal. Requires `cluster.view` for the whole cluster. */
   'Certificates/GetCertificateStatus': { request: GetCertificateStatusRequest; answer: CertificateStatus };
   /**
@@ -4717,7 +4768,10 @@ export interface Methods {
   'CodeSenders/RemoveCodeSender': { request: RemoveCodeSenderRequest; answer: CodeSenderResponse };
   /** Sends a code that signs nobody in, and reports the provider's own error. */
   'CodeSenders/TestCodeSender': { request: TestCodeSenderRequest; answer: CodeSenderResponse };
-  /** Sends a single request. For callers that make few requests. */
+  /**
+   * Sends a single request. For callers that make few requests. An update or a removal needs a `filter`, which is `{}` for all
+   * documents. An update with `multi` that would run a change trigger needs the header `yunbase-triggers: run` or `skip`.
+   */
   'Data/Execute': { request: Request; answer: Response };
   /** Lists dead letters, oldest first. Needs `data.read`. */
   'DeadLetters/ListDeadLetters': { request: ListDeadLettersRequest; answer: ListDeadLettersResponse };

@@ -32,6 +32,13 @@ test('each selected document is updated once, also when the update changes the f
   const apply = dialog.getByRole('button', { name: 'Update documents' });
   await replaceText(dialog.getByRole('textbox'), '{ $inc: { stock: 1 }, sold: true }');
   await expect(apply).toHaveAttribute('aria-disabled', 'true');
+  // A document of the last part cannot take the update.
+  const last = { collection, filter: { stock: 1 }, sort: { _id: -1 } };
+  await call('Data/Execute', { env, update: { ...last, update: { $set: { note: '12.5' } } } });
+  await replaceText(dialog.getByRole('textbox'), '{ $inc: { stock: 1, note: 1 } }');
+  await apply.click();
+  await expect(dialog.getByText('nothing was written: cannot change the document with _id')).toBeVisible();
+  expect(await count(call, collection, { stock: 1 })).toBe(1200);
   await replaceText(dialog.getByRole('textbox'), '{ $inc: { stock: 1 } }');
   await apply.click();
   await expect(page.getByText('Updated 1,200 documents.')).toBeVisible();

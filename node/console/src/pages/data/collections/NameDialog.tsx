@@ -1,13 +1,13 @@
 import { type FormEvent, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { database } from '@/api/database';
-import { useCall, useChange } from '@/api/hooks';
+import { useChange } from '@/api/hooks';
 import { notify } from '@/app/notify';
 import { go, usePlace } from '@/app/place';
 import { Button } from '@/ui/Button';
 import { Dialog } from '@/ui/Dialog';
 import { TextField } from '@/ui/fields';
-import { ErrorNote, Note } from '@/ui/notes';
+import { ErrorNote } from '@/ui/notes';
 import { Text } from '@/ui/Text';
 import { nameProblem } from './collection';
 import { useCollections } from './useCollections';
@@ -28,8 +28,6 @@ export function NameDialog({ renamed, suggestion = '', onClose }: NameDialogProp
   const [name, setName] = useState(renamed ?? suggestion);
   const problem = name === renamed ? undefined : nameProblem(name, collections);
   const isReady = name !== '' && name !== renamed && !problem;
-  const functions = useCall('Functions/List', renamed === undefined ? undefined : { env }).data?.functions ?? [];
-  const triggered = functions.filter(({ version }) => version?.config?.changes.some(({ collection }) => collection === renamed));
 
   const save = useChange(
     () =>
@@ -87,9 +85,6 @@ export function NameDialog({ renamed, suggestion = '', onClose }: NameDialogProp
           hint={renamed === undefined ? t('createHint') : t('renameHint')}
         />
       </form>
-      {triggered.length > 0 && (
-        <Note tone="warn">{t('renameStopsTriggers', { names: triggered.map((one) => one.name).join(', ') })}</Note>
-      )}
       {save.error && <ErrorNote error={save.error} />}
     </Dialog>
   );

@@ -40,7 +40,7 @@ export function ChangeForm({ env, change, taken, onSave, onClose }: ChangeFormPr
   const collections = useDatabase(env, 'listCollections', {});
   const [name, setName] = useState(change?.name ?? '');
   const [collection, setCollection] = useState(change?.collection ?? '');
-  const [kinds, setKinds] = useState<readonly string[]>(change?.kinds ?? KINDS);
+  const [kinds, setKinds] = useState<readonly string[]>(change?.kinds ?? KINDS.filter((kind) => kind !== 'enter'));
   const [filter, setFilter] = useState(change?.filter ?? '');
   const [retries, setRetries] = useState(String(change?.retries ?? ''));
   const isTaken = name !== change?.name && taken.includes(name);

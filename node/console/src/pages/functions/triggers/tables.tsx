@@ -189,4 +189,4 @@ export function Changes({ changes, ...edits }: { changes: readonly ChangeTrigger
 }
 
 /** What can happen to a document. */
-export const KINDS = ['insert', 'update', 'delete'] as const;
+export const KINDS = ['insert', 'update', 'delete', 'enter'] as const;

@@ -1,7 +1,9 @@
 import { FileUp } from 'lucide-react';
 import { useRef, useState } from 'react';
 import { useTranslation } from 'react-i18next';
+import { useCall } from '@/api/hooks';
 import { newOperation } from '@/api/operation';
+import type { Triggers } from '@/api/transport';
 import { usePlace } from '@/app/place';
 import { Button } from '@/ui/Button';
 import { Dialog } from '@/ui/Dialog';
@@ -9,8 +11,9 @@ import { DropArea } from '@/ui/DropArea';
 import { Select } from '@/ui/fields';
 import { EmptyState } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
+import { TriggerChoice } from '../TriggerChoice';
 import { startTask } from '../tasks';
-import { importFile } from './importFile';
+import { importFile, triggersRequest } from './importFile';
 import { Preview } from './Preview';
 import { ReadingOptions } from './ReadingOptions';
 import type { Options, Source } from './rows';
@@ -38,6 +41,13 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
   const policy = source?.options.conflict as Policy;
   const previewed = usePreview(source);
   const isChecked = previewed?.of === source && previewed?.findings !== undefined;
+  const [choice, setChoice] = useState<Triggers>();
+  const triggers =
+    useCall('Bulk/CheckTriggers', source && triggersRequest({ env, collection, policy }, 'run')).data?.triggers ?? [];
+  const whyNot = () => {
+    if (!isChecked) return t(source ? 'import.previewFirst' : 'import.fileFirst');
+    return triggers.length && !choice ? t('triggers.chooseFirst') : undefined;
+  };
 
   const pick = (next: File | undefined) => next && setSource(sourceOf(next, policy));
   const setOptions = (options: Options) => source && setSource({ ...source, options });
@@ -45,7 +55,7 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
     if (!source) return;
     onClose();
     void startTask({ env, collection, label: t('import.label', { name: source.file.name }) }, (control) =>
-      importFile(source, { env, collection, policy, operation: newOperation() }, control),
+      importFile(source, { env, collection, policy, operation: newOperation(), triggers: choice }, control),
     );
   };
 
@@ -57,11 +67,7 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
       title={t('import.title', { collection })}
       actions={
         <>
-          <Button
-            kind="primary"
-            whyNot={isChecked ? undefined : t(source ? 'import.previewFirst' : 'import.fileFirst')}
-            onPress={start}
-          >
+          <Button kind="primary" whyNot={whyNot()} onPress={start}>
             {t('import.action')}
           </Button>
           {source && <Button onPress={() => picker.current?.click()}>{t('import.otherFile')}</Button>}
@@ -95,6 +101,7 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
             onChange={(conflict) => setOptions({ ...source.options, conflict })}
             options={POLICIES.map((id) => ({ id, label: t(`import.policies.${id}`) }))}
           />
+          <TriggerChoice triggers={triggers} value={choice} onChange={setChoice} />
         </>
       ) : (
         <DropArea label={t('import.drop')} onDrop={(transfer) => pick(transfer.files[0])}>

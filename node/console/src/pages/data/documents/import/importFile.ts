@@ -1,6 +1,8 @@
 // The import as a task: reads the file, writes its rows, and keeps those that had errors.
 import { call } from '@/api/call';
 import { isError } from '@/api/error';
+import type { Triggers } from '@/api/transport';
+import type { CheckTriggersRequest } from '@/api/types';
 import { notify } from '@/app/notify';
 import { i18next } from '@/i18n';
 import { toLine } from '@/values/text';
@@ -29,6 +31,11 @@ async function checkRoom(request: { env: string; importBytes?: number; sentBytes
   }
 }
 
+/** Asks which triggers an import could run. The cluster refuses if there are any and `triggers` is missing. */
+export function triggersRequest({ env, collection, policy }: Target, triggers: Triggers | undefined): CheckTriggersRequest {
+  return { env, collection, updates: policy === 'replace' || policy === 'merge', triggers };
+}
+
 /** Imports a file. Ends early when somebody stops it; what is written by then stays. */
 export async function importFile(source: Source, target: Target, control: Control): Promise<Outcome> {
   const counts = { written: 0, skipped: 0, rejected: 0 };
@@ -39,6 +46,7 @@ export async function importFile(source: Source, target: Target, control: Contro
     rejects.add(`${JSON.stringify(entry)}\n`);
   };
   const writeAll = async (): Promise<void> => {
+    await call('Bulk/CheckTriggers', triggersRequest(target, target.triggers));
     await checkRoom({ env: target.env, importBytes: source.file.size });
     let checkedAt = performance.now();
     const { findings, parts } = await read({ ...source, idSeed: begin(source) }, control.signal);

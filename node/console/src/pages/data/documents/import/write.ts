@@ -1,6 +1,7 @@
 // Writes rows of a file into a collection: many at once as long as nothing is wrong, and one by one where something is.
 import { database } from '@/api/database';
 import { ApiError, isError } from '@/api/error';
+import type { Triggers } from '@/api/transport';
 import type { BsonDocument } from '@/api/types';
 import { makeObject } from '@/values/json';
 import { at, decode, encode, encodeDocument, type Value } from '@/values/value';
@@ -19,6 +20,7 @@ export interface Target {
   policy: Policy;
   /** Makes all writes of the import one operation in the history. */
   operation?: string;
+  triggers?: Triggers | undefined;
 }
 
 export interface Written {
@@ -105,10 +107,10 @@ async function writeEach(
 }
 
 /** Inserts all or, if one of them is refused, none. */
-async function insert({ env, collection, operation }: Target, ready: readonly Ready[]): Promise<boolean> {
+async function insert({ env, collection, operation, triggers }: Target, ready: readonly Ready[]): Promise<boolean> {
   if (!ready.length) return true;
   try {
-    await database(env, operation).insert({ collection, documents: ready.map(({ document }) => document) });
+    await database(env, operation, triggers).insert({ collection, documents: ready.map(({ document }) => document) });
     return true;
   } catch (error) {
     if (isAboutRow(error)) return false;
@@ -129,7 +131,7 @@ async function writeOne(target: Target, one: Ready, isKnown: boolean): Promise<'
   const { env, collection } = target;
   const { document, id, row } = one;
   const policy = row.isSeeded ? 'skip' : target.policy;
-  const own = database(env, target.operation);
+  const own = database(env, target.operation, target.triggers);
   if (row.change) {
     if (typeof row.change !== 'object') return 'skipped';
     await writeEdit(own, collection, row.change);

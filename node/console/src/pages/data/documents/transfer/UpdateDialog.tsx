@@ -1,14 +1,16 @@
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
-import type { BsonDocument } from '@/api/types';
+import type { Triggers } from '@/api/transport';
+import type { BsonDocument, TriggerRuns } from '@/api/types';
 import { JsonEditor } from '@/ui/code/CodeEditor';
 import { FormDialog } from '@/ui/FormDialog';
 import { Note } from '@/ui/notes';
 import { JsonError } from '@/values/json';
 import { fromText } from '@/values/parse';
 import { encodeDocument } from '@/values/value';
+import { TriggerChoice } from '../TriggerChoice';
 import { startTask } from '../tasks';
-import { updateDocuments } from './updateDocuments';
+import { checkUpdate, updateDocuments } from './updateDocuments';
 import type { Chosen } from './walk';
 
 export interface UpdateDialogProps {
@@ -34,17 +36,34 @@ function updateOf(text: string): BsonDocument | undefined {
   }
 }
 
+/** Keeps the dialog open, which now asks about the triggers. */
+class Undecided extends Error {}
+
 /** Asks for one change and applies it to all chosen documents. */
 export function UpdateDialog({ chosen, count, isExact, onStart, onClose }: UpdateDialogProps) {
   const { t } = useTranslation('data');
   const [text, setText] = useState('{\n  \n}');
   const update = updateOf(text);
   const remedy = useTranslation('history').t('remedy');
+  const [triggers, setTriggers] = useState<readonly TriggerRuns[]>([]);
+  const [choice, setChoice] = useState<Triggers>();
+  const edit = (next: string) => {
+    setText(next);
+    setTriggers([]);
+    setChoice(undefined);
+  };
+  const whyNot = () => {
+    if (!update) return t('update.fieldsFirst');
+    return triggers.length && !choice ? t('triggers.chooseFirst') : undefined;
+  };
   const start = async () => {
     if (!update) return;
+    const running = await checkUpdate(chosen, update);
+    setTriggers(running);
+    if (running.length && !choice) throw new Undecided();
     onStart();
     void startTask({ env: chosen.env, collection: chosen.find.collection ?? '', label: t('update.label') }, async (control) => ({
-      text: t('update.done', { count: await updateDocuments(chosen, update, count, control) }),
+      text: t('update.done', { count: await updateDocuments(chosen, { update, triggers: choice }, count, control) }),
     }));
   };
   return (
@@ -52,13 +71,15 @@ export function UpdateDialog({ chosen, count, isExact, onStart, onClose }: Updat
       width="medium"
       title={t(isExact ? 'update.title' : 'update.titleAtLeast', { count })}
       action={t('update.action')}
-      whyNot={update ? undefined : t('update.fieldsFirst')}
+      whyNot={whyNot()}
+      isShownAtField={(error) => error instanceof Undecided}
       onSubmit={start}
       onClose={onClose}
     >
       <p>{t('update.text')}</p>
-      <JsonEditor label={t('update.fields')} lines={8} value={text} onChange={setText} />
-      <Note tone="warn">{t('update.warning', { remedy })}</Note>
+      <JsonEditor label={t('update.fields')} lines={8} value={text} onChange={edit} />
+      <TriggerChoice triggers={triggers} value={choice} onChange={setChoice} />
+      <Note>{t('update.checked', { remedy })}</Note>
     </FormDialog>
   );
 }

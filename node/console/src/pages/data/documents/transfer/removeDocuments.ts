@@ -1,6 +1,7 @@
 import { database } from '@/api/database';
 import { newOperation } from '@/api/operation';
 import type { Control } from '../tasks';
+import { reportStop } from './stopped';
 import { type Chosen, walk } from './walk';
 
 /**
@@ -12,11 +13,15 @@ export async function removeDocuments(chosen: Chosen, total: number, { signal, g
   const { collection, filter = {} } = find;
   const own = database(env, newOperation());
   let removed = 0;
-  for await (const documents of walk(chosen, signal, { projection: { _id: 1 } })) {
-    const ids = { _id: { $in: documents.map(({ _id }) => _id) } };
-    const both = selection.all ? { $and: [filter, ids] } : ids;
-    removed += (await own.remove({ collection, filter: both, multi: true })).removed;
-    if (!(await goesOn({ documents: removed, share: total ? removed / total : undefined }))) break;
+  try {
+    for await (const documents of walk(chosen, signal, { projection: { _id: 1 } })) {
+      const ids = { _id: { $in: documents.map(({ _id }) => _id) } };
+      const both = selection.all ? { $and: [filter, ids] } : ids;
+      removed += (await own.remove({ collection, filter: both, multi: true })).removed;
+      if (!(await goesOn({ documents: removed, share: total ? removed / total : undefined }))) break;
+    }
+  } catch (error) {
+    throw reportStop(error, removed);
   }
   return removed;
 }

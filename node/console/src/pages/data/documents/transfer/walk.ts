@@ -37,6 +37,13 @@ export async function* walk(
   }
 }
 
+/** One filter for all that is chosen. */
+export function filterOf({ find: { filter = {} }, selection: { all, keys } }: Chosen): BsonDocument {
+  const ids = [...keys].map((key) => encode(readId(key)));
+  if (!all) return { _id: { $in: ids } };
+  return ids.length ? { $and: [filter, { _id: { $nin: ids } }] } : filter;
+}
+
 /** All matches by the query's own filter, or single documents by their `_id`s. */
 function* filters(filter: BsonDocument = {}, { all, keys }: Selection): Generator<BsonDocument> {
   if (all) {
