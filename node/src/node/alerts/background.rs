@@ -11,7 +11,6 @@ use yunbase_base::call::Failure;
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::policy::names::TRIGGERS;
-use yunbase_base::retention;
 use yunbase_base::system_store::{Scope, SystemStore, or_empty};
 use yunbase_docdb::backlog::{self, Lag};
 use yunbase_docdb::history::Request;
@@ -91,7 +90,7 @@ async fn observe_lags(map: SharedMap, documents: SystemStore) -> Observation {
     for scope in scopes(&map) {
         // Paused triggers are behind on purpose, so only the size of their backlog counts.
         let before_ms = match map.allows(&scope.env, TRIGGERS) {
-            true => now_ms() - retention::limited_ms(TRIGGER_LAG_MS),
+            true => now_ms() - TRIGGER_LAG_MS,
             false => i64::MIN,
         };
         let behind = or_empty(lags(&documents, &scope, before_ms).await);
