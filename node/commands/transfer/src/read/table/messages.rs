@@ -74,6 +74,14 @@ pub(super) fn last_row_truncated(line: u64, cells: usize, columns: usize) -> Mes
     )
 }
 
+pub(super) fn code_fence(line: u64) -> Message {
+    message!(
+        "code_fence",
+        "line {line} ends a Markdown code block and is not a row; remove it, or skip it with --footer-rows 1",
+        line
+    )
+}
+
 pub(super) fn header_ambiguous(first: u64, second: u64) -> Message {
     message!(
         "header_ambiguous",

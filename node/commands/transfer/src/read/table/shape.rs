@@ -90,6 +90,9 @@ impl Shape {
         {
             return Err(refusal.clone());
         }
+        if self.columns > 1 && last.cells.len() == 1 && last.cell(0) == Cell::Text("```") {
+            return Err(messages::code_fence(last.line));
+        }
         let label = last.iter().find(Cell::is_filled).map(Cell::to_text);
         let label = label.unwrap_or_default().to_lowercase();
         let is_totals = TOTALS.contains(&label.trim().trim_end_matches([':', '：']));

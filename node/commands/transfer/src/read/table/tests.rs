@@ -79,6 +79,9 @@ fn each_guess_can_be_overridden() {
     let totals = "a,n\nx,1\n合计,1\n";
     assert_eq!(import(totals, "").notes(), ["totals_row"]);
     assert_eq!(import(totals, "--footer-rows 1").rows.len(), 1);
+    let fenced = "```csv\n_id,n\nx,1\ny,2\n```\n";
+    assert_refused(fenced, "", "code_fence", "line 5");
+    assert_eq!(import(fenced, "--footer-rows 1").rows.len(), 2);
 }
 
 #[test]
