@@ -15,7 +15,6 @@ use yunbase_base::fitness::Fitness;
 
 use crate::Router;
 use crate::forward::codec::ForwardResponse;
-use crate::map_sync::CLUSTER;
 
 /// Longer than most elections, so that requests seldom wait for one.
 const LEASE: Duration = Duration::from_secs(2);
@@ -73,36 +72,23 @@ impl Router {
         nodes.len() == 1 && nodes.contains_key(&self.node_id)
     }
 
-    /// Refreshes the map for a request that has arrived. It waits through elections as a read does.
+    /// Refreshes the map for a request that has arrived. It waits through elections, but not on a node that is cut off.
     pub async fn confirm_map(&self) -> Result<(), Failure> {
         let deadline = Instant::now() + self.timeout;
-        let refresh = || async {
-            while !(self.has_confirmed_map() || self.refresh_map(deadline).await) {
-                if Instant::now() >= deadline {
-                    return Err(unconfirmed());
-                }
-                sleep(RETRY_PAUSE).await;
-            }
-            Ok(())
-        };
         let refreshed = async {
-            match self.contact(CLUSTER) {
-                Some(contact) => contact.unless_isolated(Retry::Safe, refresh).await,
-                None => refresh().await,
+            while !(self.has_confirmed_map() || self.refresh_map(deadline).await) {
+                sleep(RETRY_PAUSE).await;
             }
         };
         let cut_off = async {
             sleep(REFUSAL_DELAY).await;
-            self.map.fitness().until(Fitness::is_detached).await;
+            let _ = timeout_at(deadline.into(), self.map.fitness().until(Fitness::is_detached)).await;
         };
         tokio::select! {
-            outcome = refreshed => if outcome.is_ok() {
-                return Ok(());
-            },
-            () = cut_off => {}
+            () = refreshed => Ok(()),
+            // The periodic refresh may have succeeded meanwhile.
+            () = cut_off => self.has_confirmed_map().then_some(()).ok_or_else(unconfirmed),
         }
-        // The periodic refresh may have succeeded meanwhile.
-        self.has_confirmed_map().then_some(()).ok_or_else(unconfirmed)
     }
 
     /// Returns when no other node admits a request by a map from before `committed`. This node's map must be refreshed since then.

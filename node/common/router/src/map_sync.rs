@@ -17,7 +17,7 @@ use crate::Router;
 use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse};
 use crate::outcome::unknown;
 
-pub(crate) const CLUSTER: GroupId = GroupId(0);
+const CLUSTER: GroupId = GroupId(0);
 /// A replica that takes longer to catch up is considered to lag.
 const BARRIER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Longest wait for other nodes, including their own barriers.
