@@ -36,7 +36,7 @@ async function assertErased(name = env) {
   const state = await stateOf(shop, name);
   for (const collection of ['orders', 'messages', 'invoices']) state[collection] = await read(shop, collection, name);
   const remaining = Object.keys(state).filter((collection) => state[collection].some(isHers));
-  assert.deepEqual(remaining, ['_sys.erasures', '_sys.audit', '_sys.pay_orders', '_sys.pay_notices']);
+  assert.deepEqual(remaining, ['_sys.erasures', '_sys.audit', '_sys.pay_orders', '_sys.pay_notices', '_sys.pay_refunds']);
   assert.doesNotMatch(JSON.stringify(state), /mei@|13800000001|of mei|union-mei/);
   assert.deepEqual(state.orders.map(({ _openid }) => _openid), [other.openid, other.openid]);
   assert.deepEqual(state.invoices.map(({ _openid, fen }) => [_openid, fen]), [[`erased:${state['_sys.erasures'].find(isHers)._id}`, 100], [other.openid, 200]]);
@@ -133,7 +133,7 @@ test("an erasure removes her data and nobody else's", async () => {
     // The trigger adds to these.
     if (['_sys.erasures', '_sys.function_logs', '_sys.function_runs'].includes(name)) return undefined;
     if (name === '_sys.pay_notices') return before[name].filter((notice) => !isHers(notice) || !notice._id.startsWith('push/'));
-    return user === 'Retain' ? before[name] : without(before[name]);
+    return ['Retain', 'Expires'].includes(user) ? before[name] : without(before[name]);
   });
   for (const outcome of without(before['_sys.function_runs'])) assert.ok(state['_sys.function_runs'].some(({ _id }) => _id === outcome._id), outcome._id);
   await reviewsAreErased();
