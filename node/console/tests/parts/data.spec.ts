@@ -2,6 +2,7 @@ import type { Page } from '@playwright/test';
 import type { Request, Response } from '../../src/api/types.ts';
 import { expect, expectAccessible, expectFits, prefer, test } from '../console.ts';
 import { documentAnswers, HOSTILE, todo } from '../documents.ts';
+import { replaceText } from '../editor.ts';
 import { asOperator, fake } from '../fake.ts';
 import { scrollThrough } from '../work.ts';
 
@@ -127,4 +128,38 @@ test('a viewer sees collections and no documents', async ({ page }) => {
   await expect(page.getByRole('button', { name: 'New collection' })).toHaveAttribute('aria-disabled', 'true');
   await page.goto('demo/data/todos/documents');
   await expect(page.getByText('You do not have permission to read documents, files and logs.')).toBeVisible();
+});
+
+test('a bulk update asks about triggers, and says how far it came', async ({ page }) => {
+  const choices: unknown[] = [];
+  page.on('request', (request) => request.postData()?.includes('"multi"') && choices.push(request.headers()['yunbase-triggers']));
+  const cause = { kind: 'nothing_written', parameters: { cause: 'the price is a string' } };
+  const failure = {
+    code: 'INVALID_PARAM',
+    message: 'nothing was written',
+    requestId: '',
+    retry: 'NEVER',
+    hint: '',
+    cause,
+  } as const;
+  let parts = 0;
+  await fake(page, {
+    ...documentAnswers(({ update }) => update && (parts++ ? { failure } : { updated: { matched: 1000, modified: 1000 } })),
+    'Bulk/CheckWrite': () => ({ matched: 2000, modified: 2000, triggers: [{ function: 'notify', name: 'paid', runs: 51 }] }),
+  });
+  await asOperator(page);
+  await page.goto('demo/data/todos');
+  await page.getByRole('checkbox', { name: 'Select all' }).check();
+  await page.getByRole('button', { name: 'Update', exact: true }).click();
+  const dialog = page.getByRole('dialog');
+  const apply = dialog.getByRole('button', { name: 'Update documents' });
+  await replaceText(dialog.getByRole('textbox'), '{ $mul: { price: 100 } }');
+  await apply.click();
+  await expect(dialog).toContainText('would run 51 times');
+  await expect(apply).toHaveAttribute('aria-disabled', 'true');
+  await dialog.getByRole('radio', { name: 'Skip triggers' }).check();
+  await apply.click();
+  await expect(page.getByText('The task stopped after changing 1,000 documents.')).toBeVisible();
+  await expect(page.getByText('the price is a string')).toBeVisible();
+  expect(choices.filter(Boolean)).toEqual(['skip', 'skip']);
 });
