@@ -121,8 +121,9 @@ fn add_record(settings: &mut Settings<Bson>, collection: &'static str, bytes: &[
         return;
     };
     if collection == VERSIONS {
-        // A deploy adds this to the version that it replaces.
+        // A deploy adds these to the version that it replaces.
         record.remove("last_variables");
+        record.remove("last_callers");
     }
     let id = match record.get("_id") {
         Some(Bson::String(id)) => id.clone(),
