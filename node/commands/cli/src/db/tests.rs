@@ -163,6 +163,7 @@ fn pipelines_and_array_filters_go_into_the_update_document() {
             many: false,
             upsert: false,
             replace: false,
+            triggers: None,
         };
         args.document().unwrap()
     };
