@@ -102,7 +102,7 @@ impl Kit {
         }));
         let sharing = Sharing::new(SharedMap::default(), packages.clone(), engine.clone());
         let deployer = Deployer::new(deploy::Parts {
-            map: SharedMap::default(),
+            map: documents.map(),
             hosts: hosts.clone(),
             registry: registry.clone(),
             store: store.clone(),

@@ -290,16 +290,12 @@ async fn the_plan_of_a_rollback_names_what_changes_and_the_variables_that_stay()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rollback_withholds_the_callers_that_were_listed_for_newer_code() {
+    use yunbase_base::policy::Preset;
     use yunbase_base::policy::callers::{Callers, setting};
-    use yunbase_base::policy::{Policy, Preset};
 
     const BOTH: &str = "@users,@wechat";
     let (kit, scope) = (Kit::new().await, scope());
-    let set_list = |list: &str| {
-        let mut policy = Policy::new(Preset::Production);
-        policy.set(&setting(NAME), list).unwrap();
-        kit.documents.store_policy(&policy);
-    };
+    let set_list = |list: &str| kit.documents.set_policy(Preset::Production, &[(&setting(NAME), list)]);
     let admitted = async || {
         let (function, _) = kit.deployer.live(&scope, NAME).await.unwrap().unwrap();
         function.record.callers_limit.and_then(|limit| limit.apply(Some(Callers(BOTH))))
