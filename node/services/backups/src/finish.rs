@@ -94,7 +94,7 @@ impl LocalCluster {
         };
         if !open.record.creates_environment {
             let (payments, from_ms) = (self.payments(scope(env)), seen_until_ms.unwrap_or(open.record.began_at_ms));
-            Box::pin(payments.hold_concurrent(from_ms)).await.map_err(failed)?;
+            Box::pin(payments.hold_concurrent(from_ms, settings.is_some())).await.map_err(failed)?;
         }
         if settings.is_some() && !open.record.creates_environment {
             Box::pin(self.forget_retries(env)).await.map_err(failed)?;

@@ -23,6 +23,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::results::RUNS;
 use yunbase_base::system_store::{Scope, SystemStore, or_empty, raw};
+use yunbase_docdb_core::backlog::TRIGGERS;
 use yunbase_docdb_core::fence::TOKEN;
 use yunbase_docdb_core::history::CAUSES_LEVEL;
 use yunbase_docdb_core::manage::owner_of;
@@ -38,6 +39,8 @@ use crate::records::{ABANDONED_MS, NOTICES, ORDERS, REFUNDS};
 const CLOCK_MARGIN_MS: i64 = 60_000;
 /// The notices of one update.
 const IDS_AT_ONCE: usize = 500;
+/// The triggers of one collection that are looked at.
+const TRIGGERS_MAX: usize = 1000;
 /// The notices that a refusal names.
 const IDS_SHOWN: usize = 10;
 
@@ -122,14 +125,37 @@ impl GoingBack {
         }
     }
 
-    /// Timers wait for undone notices, but one that is running already could still cancel their orders. Without the token in its
-    /// record, the database refuses its writes.
+    /// Timers wait for undone notices, but one that is running already could still cancel their orders.
     async fn stop_timers(&self) -> Result<()> {
-        let running = doc! {
-            "_id": { "$gte": "system/", "$lt": "system0", "$regex": "^system/[^/]+/timer:" },
-            "outcome": null,
-        };
-        self.change(RUNS, (running, doc! { "$unset": { TOKEN: "" } })).await
+        self.cut_off(doc! { "_id": { "$gte": "system/", "$lt": "system0", "$regex": "^system/[^/]+/timer:" } }).await
+    }
+
+    /// Takes the token from the records of the running calls in `selection`, so that the database refuses their writes.
+    async fn cut_off(&self, mut selection: Document) -> Result<()> {
+        selection.extend(doc! { "outcome": null, TOKEN: { "$exists": true } });
+        self.change(RUNS, (selection, doc! { "$unset": { TOKEN: "" } })).await
+    }
+
+    /// Whether a trigger of `collection` is running.
+    async fn has_running_trigger(&self, collection: &str) -> Result<bool> {
+        let filter = doc! { "trigger.collection": collection };
+        let triggers =
+            self.store.page::<Document>(&self.scope, TRIGGERS, filter, &[], Vec::new(), TRIGGERS_MAX).await?;
+        for trigger in triggers.records {
+            let Some((function, name)) = trigger.get_str("_id").ok().and_then(|id| id.split_once('/')) else {
+                continue;
+            };
+            let prefix = format!("system/{function}/change:{function}:{name}");
+            let running = doc! {
+                "_id": { "$gte": format!("{prefix}:"), "$lt": format!("{prefix};") },
+                "outcome": null,
+                "lease_ms": { "$gt": self.now_ms - CLOCK_MARGIN_MS },
+            };
+            if self.has_any(RUNS, running).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Refuses `action`, such as "the undo", if an accepted notice would be neither kept nor undone.

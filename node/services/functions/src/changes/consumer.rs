@@ -234,7 +234,9 @@ impl Consumer {
 
     async fn save(&mut self) -> Result<(), Failure> {
         let (store, id) = (&self.background.store, &self.kept.record.id);
-        let moved = ChangeRecord { position: place::text(self.ledger.ended()), ..self.kept.record.clone() };
+        // A restore may have moved the stored position ahead.
+        let position = self.ledger.ended().max(self.kept.record.processed().unwrap_or_default());
+        let moved = ChangeRecord { position: place::text(position), ..self.kept.record.clone() };
         let swapped = store.swap(&self.scope, CHANGES, id, &self.kept, moved);
         match swapped.await? {
             Some(kept) => {

@@ -8,16 +8,17 @@ use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
-use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::call::{Caller, Failure, ReadLevel, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{Effect, FunctionCall, Source};
 use yunbase_base::functions::limits::{BACKGROUND_CALL_TIME, CHANGES_AT_ONCE, CHANGES_PER_SECOND};
+use yunbase_docdb_core::Position;
 
 use super::flow::RateLimiter;
 use super::ledger::PendingChange;
 use super::place;
 use crate::background::{Background, Backoff};
-use crate::record::{ChangeRecord, ChangeTrigger, DEAD_LETTERS, DeadLetter};
+use crate::record::{CHANGES, ChangeRecord, ChangeTrigger, DEAD_LETTERS, DeadLetter};
 
 /// Gives changes to the function of one trigger.
 pub(super) struct Delivery {
@@ -71,6 +72,9 @@ impl Delivery {
                 place = self.permits.acquire() => place.ok()?,
                 () = self.ending.cancelled() => return None,
             };
+            if self.is_passed(pending.position).await {
+                return Some(pending);
+            }
             let call = attempt(&self.env, change, failed, pending.event.clone());
             let outcome = self.background.functions.call(call.clone()).await;
             drop(place);
@@ -93,6 +97,14 @@ impl Delivery {
         };
         self.write_dead_letter(&pending.event, &position, failed, last).await?;
         Some(pending)
+    }
+
+    /// Whether the stored position is beyond a change. A restore moves it past all changes of the data that it replaces.
+    async fn is_passed(&self, position: Position) -> bool {
+        let (store, id) = (&self.background.store, &self.record.id);
+        let scope = Background::scope(&self.env, id);
+        let stored = store.document(&scope, CHANGES, id, ReadLevel::Stale).await.ok().flatten();
+        stored.and_then(|record| place::parse(record.get_str("position").ok()?)) >= Some(position)
     }
 
     /// Writes a dead letter, retrying until it is durable; `None` as in [`Self::deliver`].

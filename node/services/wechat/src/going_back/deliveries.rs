@@ -7,7 +7,7 @@ use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_docdb_core::history::{Cause, Effects, Request, Trace, word};
 
 use super::states::{financial, is_due};
-use super::verdict::{Findings, Obstacle, Step};
+use super::verdict::{Findings, Obstacle, Step, Verdict};
 use super::{GoingBack, Result};
 use crate::records::{ABANDONED_MS, NOTICES};
 
@@ -141,8 +141,18 @@ impl GoingBack {
         findings: &mut Findings,
     ) -> Result<()> {
         self.trace(deliveries, |one| step.may_concern(one)).await?;
-        for one in deliveries.iter().filter(|one| step.may_concern(one)) {
-            findings.add(one, step.verdict(one));
+        let mut is_triggering = None;
+        for one in &*deliveries {
+            let mut verdict = if step.may_concern(one) { step.verdict(one) } else { Verdict::Unaffected };
+            if verdict == Verdict::Undone && one.trace.as_ref().is_some_and(|trace| !trace.writes.is_empty()) {
+                if is_triggering.is_none() {
+                    is_triggering = Some(self.has_running_trigger(step.collection()).await?);
+                }
+                if is_triggering == Some(true) {
+                    verdict = Verdict::Partly(Obstacle::Running);
+                }
+            }
+            findings.add(one, verdict);
         }
         Ok(())
     }

@@ -119,16 +119,16 @@ impl GoingBack {
         self.change_notices(ids, |ids| (undone(ids), doc! { "$set": { "last_error": LATER_ORDER } })).await
     }
 
-    /// Once the data is replaced, does the same for what has happened since `from_ms`. Running attempts are voided first, so that
-    /// none finishes unseen between the updates.
-    pub async fn hold_concurrent(&self, from_ms: i64) -> Result<()> {
+    /// Once the data is replaced, does the same for what has happened since `from_ms`. Running attempts are voided before the
+    /// accepted ones are held, so that none finishes unseen between the updates.
+    pub async fn hold_concurrent(&self, from_ms: i64, is_whole: bool) -> Result<()> {
+        // A running call may have lost its earlier writes. A checkout would then take the money for an order that is gone.
+        if is_whole || self.has_any(ORDERS, doc! {}).await? {
+            self.cut_off(doc! {}).await?;
+        }
         self.change(NOTICES, states::void_attempts(self.now_ms + CLOCK_MARGIN_MS)).await?;
         self.mark_after(from_ms - 1).await?;
-        self.change(NOTICES, states::hold(doc! { "finished_at": self.after(from_ms - 1) })).await?;
-        match self.has_any(NOTICES, is_undone()).await? {
-            true => self.stop_timers().await,
-            false => Ok(()),
-        }
+        self.change(NOTICES, states::hold(doc! { "finished_at": self.after(from_ms - 1) })).await
     }
 }
 

@@ -14,6 +14,7 @@ pub(super) enum Obstacle {
     Missed,
     Returns,
     Unknown,
+    Running,
 }
 
 impl Obstacle {
@@ -27,6 +28,9 @@ impl Obstacle {
             }
             Self::Returns => {
                 "would get back the writes that an undo has taken from them, which only `yunbase wechat notices --retry undone` may repeat"
+            }
+            Self::Running => {
+                "may have triggers that are still running, and would run again; retry when they have ended"
             }
             Self::Unknown => "may have written both to this collection and to others, which the history does not show",
         }
@@ -89,6 +93,10 @@ fn meet(one: &str, other: &str) -> bool {
 }
 
 impl<'a> Step<'a> {
+    pub(super) fn collection(&self) -> &'a str {
+        self.reach.collection
+    }
+
     pub(super) fn new(reach: Reach<'a>, documents: &'a [ReversedDocument]) -> Self {
         let mut by_word: HashMap<u64, Vec<_>> = HashMap::new();
         for document in documents {
