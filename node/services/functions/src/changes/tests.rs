@@ -197,6 +197,25 @@ async fn what_the_log_no_longer_has_is_told_and_the_trigger_goes_on() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn queued_changes_are_dropped_once_a_restore_has_moved_the_position_past_them() {
+    let bed = bed().await;
+    let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::from_secs(10)));
+    let trigger = trigger(&KINDS, "", 2);
+    deploy(&bed, &trigger).await;
+    let node = node(&bed, &functions);
+    node.lead(true);
+    for n in 1..=3 {
+        put(&bed, "a", n).await;
+    }
+    sleep(Duration::from_secs(5)).await;
+    // A restore stores the present position, as a first deploy does.
+    deploy(&bed, &trigger).await;
+    put(&bed, "a", 4).await;
+    sleep(Duration::from_secs(60)).await;
+    assert_eq!(summaries(&functions), ["insert a 1", "update a 4"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_deploy_changes_a_trigger_without_losing_changes() {
     let bed = bed().await;
     let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::ZERO));
