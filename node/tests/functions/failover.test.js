@@ -71,8 +71,9 @@ for (const role of ['leader', 'follower']) {
     const keys = ['running', 'claimed', 'repeatable', 'unwritten', 'unread', 'alive'].map((name) => `${name}-${role}`);
     const [running, claimed, repeatable, unwritten, unread, alive] = keys;
     const call = (to, key, options) => shop.call(to, key, { name: key === repeatable ? 'again' : 'order', ...options });
-    const firsts = [call(node, unwritten, { attempt: 1, waitMs: 6000 })];
-    firsts.push(...[[node, running, 1], [node, claimed, 2], [node, repeatable, 1], [third, alive, 1]].map(([to, key, attempt]) => call(to, key, { attempt, ms: 6000 })));
+    const gate = `gate-${role}`;
+    const firsts = [call(node, unwritten, { attempt: 1, before: gate }), call(third, alive, { attempt: 1, ms: 6000 })];
+    firsts.push(...[[running, 1], [claimed, 2], [repeatable, 1]].map(([key, attempt]) => call(node, key, { attempt, after: gate })));
     await shop.begun(running, claimed, repeatable, alive);
     signal('SIGSTOP', node);
     t.after(() => signal('SIGCONT', node));
@@ -84,6 +85,7 @@ for (const role of ['leader', 'follower']) {
       assert.equal(result.code ?? result, [running, claimed].includes(key) ? 'OUTCOME_UNKNOWN' : key);
       t.diagnostic(`${key}: answered in ${Date.now() - began} ms`);
     }));
+    await call(peer, 'opening', { parent: gate });
     signal('SIGCONT', node);
     await Promise.allSettled(firsts);
     await healthy();
@@ -111,7 +113,7 @@ for (const role of ['leader', 'follower']) {
 test('a call that fails because its node lost its peers runs again only if it is repeatable', async (t) => {
   await healthy();
   const [node, ...peers] = shop.nodes;
-  const firsts = ['order', 'again'].map((name) => shop.call(node, `cut-${name}`, { name, attempt: 1, ms: 3000 }));
+  const firsts = ['order', 'again'].map((name) => shop.call(node, `cut-${name}`, { name, attempt: 1, after: 'never' }));
   await shop.begun('cut-order', 'cut-again');
   signal('SIGSTOP', ...peers);
   t.after(() => signal('SIGCONT', ...peers));

@@ -14,11 +14,16 @@ const step = (key, name) => cloud.database().collection('steps').add({ data: { k
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 `;
 
+/** It waits until the key `before` has a step, records its first, and then waits for the key `after` and for `ms`. */
 const ORDER = `${PRELUDE}
-exports.main = async ({ waitMs = 0, ms = 0, isAwaited = true, parent }, { request_id: key }) => {
+async function passed(key) {
+  while (key && (await cloud.database().collection('steps').where({ key }).count()).total === 0) await sleep(200);
+}
+exports.main = async ({ before, after, ms = 0, isAwaited = true, parent }, { request_id: key }) => {
   if (parent) return step(parent, 'nested');
-  await sleep(waitMs);
+  await passed(before);
   await step(key, 'began');
+  await passed(after);
   const rest = sleep(ms).then(() => Promise.all([
     step(key, 'ended'),
     cloud.callFunction({ name: 'order', data: { parent: key } }),
@@ -43,7 +48,7 @@ class Shop extends Site {
    * Returns the result or the error of a call. Without `attempt` it has no idempotency key, like a call of an official SDK.
    * @param {Node} node
    * @param {string} key
-   * @param {{name?: string, attempt?: number, waitMs?: number, ms?: number, isAwaited?: boolean}} [options]
+   * @param {{name?: string, attempt?: number, before?: string, after?: string, parent?: string, ms?: number, isAwaited?: boolean}} [options]
    * @returns {Promise<any>}
    */
   async call(node, key, { name = 'order', attempt, ...event } = {}) {
