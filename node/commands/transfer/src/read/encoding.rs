@@ -124,7 +124,7 @@ pub(super) fn doubt(mut reader: impl BufRead) -> io::Result<Option<Refusal>> {
     }
     Ok(first.map(|cell| {
         let (other, encoding) = (rivals[0].decode_without_bom_handling(cell.as_bytes()).0, rivals[0].name());
-        let (text, other) = (excerpt(cell.trim()), excerpt(other.trim()));
+        let (text, other) = (excerpt(cell.trim_ascii()), excerpt(other.trim_ascii()));
         message!(
             "encoding_undecided",
             "the file has {text:?} if it is UTF-8, but {other:?} if it is {encoding}; name its encoding with --encoding utf-8, gb18030 or big5 (in the console: Reading options, Encoding), or save it as UTF-8 with a byte order mark",
@@ -155,7 +155,7 @@ fn may_be_chinese(line: &str, encoding: Known) -> bool {
                 | ['\u{800}'..=char::MAX, '\u{800}'..=char::MAX]
         )
     };
-    let is_symbol = |character: &char| matches!(character, '\u{2000}'..='\u{2bff}' | '\u{10000}'..);
+    let is_symbol = |character: &char| matches!(character, '\u{2000}'..='\u{303f}' | '\u{10000}'..);
     let has_word = characters.windows(2).any(is_word) || characters.iter().any(is_symbol);
     !characters.windows(3).any(is_inside_word) && (!has_word || chinese.chars().all(is_in_general_use))
 }
