@@ -200,12 +200,18 @@ async fn a_write_that_has_changed_a_document_outlives_its_function() {
     drop(held);
     let waiters = &scans.recorder.traces.waiters;
     let open = waiters.open_call(["fn-a"].into_iter(), MINUTE);
-    let op = update_all("orders", doc! { "_id": { "$lt": 1600 } }, doc! { "$set": { "paid": true } });
-    // Its steps then run in the tier that looks for the end of the call.
-    scans.forms.note(Form::of(ENV, &op), |long| long.overruns = true);
+    let filter = doc! { "_id": { "$lt": 1600 } };
+    let update = update_all("orders", &filter, doc! { "$set": { "paid": true } });
+    let removal = remove("orders", &filter, true);
+    // Their steps then run in the tier that looks for the end of the call.
+    for op in [&update, &removal] {
+        scans.forms.note(Form::of(ENV, op), |long| long.overruns = true);
+    }
     open.time_out(MINUTE);
-    let reply = send(&pair.near, "fn-a", op, MINUTE).await.unwrap();
-    assert!(matches!(reply, Ok(OpReply::Updated { modified: 1600, .. })), "{reply:?}");
+    // An update that is still checking its matches stops, because that leaves nothing half done.
+    assert_eq!(send(&pair.near, "fn-a", update, MINUTE).await.unwrap().unwrap_err().code, "EXCEED_REQUEST_LIMIT");
+    assert_eq!(as_admin(&pair.near, count("orders", doc! { "paid": true })).await, OpReply::Counted { count: 0 });
+    assert_eq!(send(&pair.near, "fn-a", removal, MINUTE).await.unwrap(), Ok(OpReply::Removed { removed: 1600 }));
 }
 
 #[tokio::test]
