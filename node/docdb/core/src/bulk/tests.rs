@@ -69,7 +69,7 @@ fn the_check_covers_the_schema_and_matches_that_an_index_finds() {
     shop.write(Op::SetValidator { collection: COLLECTION.into(), schema, level: ValidationLevel::Strict }).unwrap();
     let by_rank = doc! { "rank": { "$gte": 100 }, "$hint": "by_rank" };
     let error = assert_refused(&shop, update(&by_rank, &doc! { "$mul": { "price": 100 } }), LATE);
-    assert_eq!(error.kind.as_deref(), Some(&crate::ErrorKind::SchemaViolation { field: "price".into() }));
+    assert_eq!(error.kind.as_deref(), Some(&ErrorKind::SchemaViolation { field: "price".into() }));
 }
 
 #[test]
