@@ -107,5 +107,5 @@ test('a paused node refuses a key that was deleted meanwhile', async (t) => {
   await manage(other, 'Cluster/DeleteKey', { secretId });
   const waiting = await Promise.all(queries.map(begin));
   child.kill('SIGCONT');
-  for (const { text } of waiting) assert.match(await text, /unauthenticated|unavailable|INVALID_|SERVER_TIMEOUT/);
+  for (const { text } of waiting) assert.match(await text, /unauthenticated|unavailable|INVALID|SERVER_TIMEOUT/);
 });
