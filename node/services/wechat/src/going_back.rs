@@ -11,6 +11,7 @@
 //! Every step can be repeated.
 
 mod deliveries;
+mod level5;
 mod restore;
 pub(crate) mod states;
 mod undo;

@@ -119,6 +119,9 @@ impl GoingBack {
         deliveries: &mut [Delivery],
         is_wanted: impl Fn(&Delivery) -> bool + Send,
     ) -> Result<()> {
+        if !self.knows_causes() {
+            return Ok(());
+        }
         // A restored collection has no earlier history.
         let restored_ms = self.map.lifecycle().restored.get(&self.scope.env).map_or(0, |last| last.at_ms);
         let mut wanted: Vec<_> = deliveries.iter_mut().filter(|one| one.trace.is_none() && is_wanted(one)).collect();

@@ -11,7 +11,7 @@ use yunbase_docdb_core::history::{
 };
 
 use super::deliveries::Delivery;
-use super::verdict::{Findings, Obstacle, Reach, Step, Verdict};
+use super::verdict::{Findings, Reach, Step};
 use super::{GoingBack, IDS_AT_ONCE, Result};
 use crate::records::{NOTICES, ORDERS, Order, REFUNDS};
 
@@ -80,12 +80,13 @@ impl<'a> UndoneMoney<'a> {
         if plan.candidates.is_empty() || !self.has_payments().await? {
             return Ok(());
         }
-        if !self.records.knows_causes() {
-            return self.assume_split(plan).await;
-        }
-        let extent = Extent::Planned { candidates: plan.candidates.clone(), fields: self.undo.fields.clone() };
-        let read = Request::Reversal(extent).into_op(self.collection);
-        let Reversal { documents, .. } = self.records.store.run(&self.records.scope, read).await?.try_into()?;
+        let documents = if self.records.knows_causes() {
+            let extent = Extent::Planned { candidates: plan.candidates.clone(), fields: self.undo.fields.clone() };
+            let read = Request::Reversal(extent).into_op(self.collection);
+            Reversal::try_from(self.records.store.run(&self.records.scope, read).await?)?.documents
+        } else {
+            self.records.listed_reversal(self.collection, &self.undo.selection, plan).await?
+        };
         let Some(first_ms) = documents.iter().flat_map(|one| &one.changes).map(|change| change.at_ms).min() else {
             return Ok(());
         };
@@ -185,23 +186,6 @@ impl<'a> UndoneMoney<'a> {
                 return Ok(());
             }
             after = page.next;
-        }
-    }
-
-    /// Until an upgrade is complete, the history does not say which call wrote what.
-    async fn assume_split(&mut self, plan: &Plan) -> Result<()> {
-        let first_ms = match &self.undo.selection {
-            Selection::Period { since_ms, .. } => *since_ms,
-            Selection::Operations(_) => plan.since_ms,
-        };
-        let mut findings = Findings::default();
-        for one in self.records.deliveries(first_ms, None).await? {
-            findings.add(&one, Verdict::Partly(Obstacle::Unknown));
-        }
-        self.records.refuse("until the upgrade is finalized, the undo", &findings)?;
-        match self.is_preview {
-            true => Ok(()),
-            false => self.mark_refunds(first_ms).await,
         }
     }
 }

@@ -180,7 +180,10 @@ impl<'a> Step<'a> {
         let period = delivery.received_at_ms..=delivery.accepted_at_ms.unwrap_or(i64::MAX).max(delivery.received_at_ms);
         let mut meanwhile = self.of_functions.range(period).map(|(_, origins)| origins);
         if !delivery.is_known {
-            return match is_affected || meanwhile.next().is_some() {
+            let mut changes = self.by_id.values().flat_map(|document| &document.changes);
+            let may_overwrite = self.reach.overwrites_except.is_some()
+                && changes.any(|change| delivery.accepted_at_ms.is_none_or(|ms| change.at_ms <= ms));
+            return match is_affected || may_overwrite || meanwhile.next().is_some() {
                 true => Verdict::Partly(Obstacle::Unknown),
                 false => Verdict::Unaffected,
             };

@@ -99,6 +99,7 @@ fn writes_that_the_history_lacks_count_as_made_elsewhere() {
     assert_eq!(verdict_of(changed("x", "function:grant", 150, &["n"]), None, &untraced), Partly(Unknown));
     assert_eq!(verdict_of(changed("n1", "key:k", 50, &["n"]), None, &untraced), Partly(Unknown));
     assert_eq!(verdict_of(changed("x", "key:k", 150, &["n"]), None, &untraced), Unaffected);
+    assert_eq!(verdict_of(changed("x", "key:k", 50, &["n"]), Some(&[]), &untraced), Partly(Unknown));
     assert_eq!(verdict(changed("x", "function:paid", 150, &["paid"]), &[]), Partly(Unknown));
 }
 
