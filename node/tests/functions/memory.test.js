@@ -19,6 +19,13 @@ async function withPicture({ url, mib, isFetched }) {
   return picture.byteLength >> 20;
 }
 
+/** The pages of Node.js itself do not count against a worker's limit. */
+function privatePeakMib() {
+  const status = require('fs').readFileSync('/proc/self/status', 'utf8');
+  const [peak, files] = [/VmHWM:\s*(\d+)/, /RssFile:\s*(\d+)/].map((line) => Number(line.exec(status)[1]));
+  return (peak - files) >> 10;
+}
+
 /** Starts a worker, and a server whose gates hold requests until they are opened. */
 async function start(t) {
   const [waiting, opened, picture] = [{ '/begin': [], '/end': [] }, new Set(), Buffer.alloc(PICTURE_MIB << 20, 1)];
@@ -33,7 +40,7 @@ async function start(t) {
   t.after(() => server.close().closeAllConnections());
   const host = await new Host().start(t, { isShared: true, memoryMib: LIMIT_MIB });
   host.on('action', (_, reply) => reply({}));
-  const [call, peak] = [await host.define(`exports.main = ${withPicture}`), await host.define('exports.main = () => process.resourceUsage().maxRSS >> 10')];
+  const [call, peak] = [await host.define(`exports.main = ${withPicture}`), await host.define(`exports.main = ${privatePeakMib}`)];
   const outcomes = [];
   return {
     waiting,

@@ -19,13 +19,15 @@ const CULPRIT_MIN = 0.25;
 const COLLECT_AFTER = 0.03;
 /** Less growth during one call may be that of the heap, which all calls share. */
 const LARGE_CALL_BYTES = 16 << 20;
-/** The share that must suffice if another call grows as the last one has. */
-const PEAK_MAX = 0.8;
+/** If another call that grows as the last one has would exceed the first share, that one fails; above the second, others do too. */
+const [PEAK_HIGH, PEAK_MAX] = [0.8, 0.9];
 const TOO_MUCH = 'it holds too much memory';
 
 const { memoryUsage } = process;
 
 let [limit, resident, grown] = [0, 0, 0];
+/** The pages of Node.js itself are resident, but do not count against the limit. */
+let programBytes = 0;
 /** @type {Map<Version, number>} */
 const charges = new Map();
 /** @type {() => void} */
@@ -60,8 +62,8 @@ function relieve(instance, growth) {
   const victims = [instance, ...instance.busySiblings().reverse()];
   for (let live = liveShare(); victims.length > 0; live = liveShare()) {
     // Small buffers that have been freed stay resident, and a large one cannot use their space.
-    const isNearLimit = victims.length > 1 && resident + growth > limit * PEAK_MAX;
-    const isCritical = isNearLimit || (live > LIVE_CRITICAL && victims[0] === instance);
+    const peak = victims.length > 1 ? (resident - programBytes + growth) / limit : 0;
+    const isCritical = victims[0] === instance ? live > LIVE_CRITICAL || peak > PEAK_HIGH : peak > PEAK_MAX;
     if (isCritical || live > LIVE_MAX) instance.onHarm(TOO_MUCH);
     if (!isCritical) return;
     victims.shift()?.onOutOfMemory();
@@ -120,6 +122,8 @@ function start(limitBytes) {
   // Buffers are freed by another thread, which the next collection waits for.
   collectGarbage = () => [gc(), gc({ type: 'minor' })];
   measure();
+  const { heapTotal, external } = memoryUsage();
+  programBytes = Math.max(0, resident - heapTotal - external);
 }
 
 module.exports = { TOO_MUCH, hasRoomFor, isExhausted, isHigh, measure, start };
