@@ -59,7 +59,7 @@ async function run({ sdk = 'wx-server-sdk', name, cases, transport = 'direct', s
     returning: () => orders.where(mine()).options({ multiple: false }).updateAndReturn(closed),
     transactionWrite: () => db.runTransaction((transaction) => transaction.collection(name).where(mine()).remove()),
     output: () => orders.options({ raw: true }).aggregate([{ $match: mine() }, { $limit: 1 }, { $out: name }]).end(),
-    replaced: () => orders.where({ color: undefined }).where({ state: 'none' }).remove(),
+    replaced: () => orders.where({ color: undefined, state: 'open' }).where({ state: 'none' }).remove(),
     text: () => orders.where({ $text: _.text({ search: 'open' }) }).get(),
     textMatch: () => orders.aggregate().match({ $text: _.text({ search: 'open' }) }).end(),
     noText: () => orders.where({ $text: _.text({ search: undefined }) }).get(),
