@@ -48,7 +48,8 @@ pub fn run(
             let known = map.get();
             let stays = known.nodes.get(&node).is_some_and(|record| record.leaving_since_ms.is_none());
             let is_led = router.group(GroupId(0)).is_some_and(|group| group.leader().is_some());
-            doubts = !stays || !is_led;
+            // A leader that has lost its majority still names itself, but cannot confirm the map.
+            doubts = !stays || !is_led || !router.has_confirmed_map();
         }
     })
 }
