@@ -27,7 +27,7 @@ const INSIDE = STEPS.filter((step) => step.includes('.'));
 /** @type {(first: string) => string[]} */
 const from = (first) => STEPS.slice(STEPS.indexOf(first));
 
-/** Every plan has each of these once, so every seed fails without the fence, and without the hold after an undo. */
+/** Every plan has each of these once, so every whole plan fails without the fence, and without the hold after an undo. */
 const DECK = [
   { fault: 'kill', steps: ['checkout.stored', 'checkout.end', 'paid.end', 'points.end', 'cancel.end'] },
   { fault: 'kill', steps: INSIDE },
