@@ -24,9 +24,9 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::results::RUNS;
 use yunbase_base::system_store::{Scope, SystemStore, or_empty, raw};
-use yunbase_docdb_core::backlog::TRIGGERS;
+use yunbase_docdb_core::backlog::{Lag, TRIGGERS};
 use yunbase_docdb_core::fence::TOKEN;
-use yunbase_docdb_core::history::CAUSES_LEVEL;
+use yunbase_docdb_core::history::{CAUSES_LEVEL, Request};
 use yunbase_docdb_core::manage::owner_of;
 use yunbase_docdb_core::op::{Op, UpdateOp};
 
@@ -42,6 +42,9 @@ const CLOCK_MARGIN_MS: i64 = 60_000;
 const IDS_AT_ONCE: usize = 500;
 /// The triggers of one collection that are looked at.
 const TRIGGERS_MAX: usize = 1000;
+/// A trigger stores its position about a second after it has passed a change, so the position is read for a few seconds.
+const POSITION_READS_MAX: usize = 16;
+const POSITION_PAUSE: std::time::Duration = std::time::Duration::from_millis(250);
 /// The notices that a refusal names.
 const IDS_SHOWN: usize = 10;
 
@@ -137,13 +140,14 @@ impl GoingBack {
         self.change(RUNS, (selection, doc! { "$unset": { TOKEN: "" } })).await
     }
 
-    /// Whether a trigger of `collection` is running.
-    async fn has_running_trigger(&self, collection: &str) -> Result<bool> {
+    /// Whether a trigger of `collection` is running, or has yet to handle a change that was made until `until_ms`.
+    async fn has_pending_trigger(&self, collection: &str, until_ms: i64) -> Result<bool> {
         let filter = doc! { "trigger.collection": collection };
         let triggers =
             self.store.page::<Document>(&self.scope, TRIGGERS, filter, &[], Vec::new(), TRIGGERS_MAX).await?;
-        for trigger in triggers.records {
-            let Some((function, name)) = trigger.get_str("_id").ok().and_then(|id| id.split_once('/')) else {
+        let ids = Vec::from_iter(triggers.records.iter().filter_map(|trigger| trigger.get_str("_id").ok()));
+        for id in &ids {
+            let Some((function, name)) = id.split_once('/') else {
                 continue;
             };
             let prefix = format!("system/{function}/change:{function}:{name}");
@@ -156,7 +160,18 @@ impl GoingBack {
                 return Ok(true);
             }
         }
-        Ok(false)
+        if ids.is_empty() {
+            return Ok(false);
+        }
+        for _ in 0..POSITION_READS_MAX {
+            let request = Request::Lags { before_ms: until_ms + 1 }.into_op(TRIGGERS);
+            let lags: Vec<Lag> = self.store.run(&self.scope, request).await?.try_into()?;
+            if !lags.iter().any(|lag| lag.oldest_ms <= until_ms && ids.contains(&lag.trigger.as_str())) {
+                return Ok(false);
+            }
+            tokio::time::sleep(POSITION_PAUSE).await;
+        }
+        Ok(true)
     }
 
     /// Refuses `action`, such as "the undo", if an accepted notice would be neither kept nor undone.

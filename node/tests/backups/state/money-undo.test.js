@@ -16,7 +16,13 @@ const SETTLED = `${PRELUDE}exports.main = async ({ outTradeNo, totalFee }) => {
   return { errcode: 0 };
 };`;
 const CREDIT = `${PRELUDE}exports.main = ({ totalFee = 1 }) => db.collection('wallets').doc('ann').update({ data: { fen: db.command.inc(totalFee) } });`;
+/** Fails before its write, and so is retried, until there is a certain document. */
+const LATE = `${PRELUDE}exports.main = async () => {
+  if (!(await db.collection('goods').where({ _id: 'ready' }).count()).total) throw new Error('not yet');
+  await db.collection('wallets').doc('ann').update({ data: { fen: db.command.inc(1) } });
+};`;
 const FUNCTIONS = {
+  late: { source: LATE, triggers: [{ name: 'late', type: 'change', collection: 'bookings', filter: { _id: 'waiting', state: 'paid' }, retries: 100 }] },
   settled: { source: SETTLED, timeout: 60 },
   credit: { source: CREDIT, triggers: [{ name: 'bonus', type: 'change', collection: 'bookings', filter: { _id: 'triggered', state: 'paid' } }] },
 };
@@ -103,6 +109,16 @@ test('an undo counts the writes of nested calls and triggers', async () => {
   await pay();
   await site.refuses(await undoOf('bookings'), 6, /while their orders were changed or removed/);
   assert.deepEqual(await notices(), []);
+});
+
+test('an undo waits for a trigger that has yet to handle the write of a notice', async () => {
+  const fen = await wallet();
+  await (await book('waiting'))();
+  const undo = await undoOf('bookings');
+  await site.refuses(undo, 6, /triggers that are running or waiting/);
+  await site.cli('db', 'insert', 'goods', '{"_id": "ready"}');
+  await until(async () => await wallet() === fen + 1);
+  await site.refuses(undo, 6, /would lose only a part/);
 });
 
 test('a callback that crashes after a write is held, not repeated', async () => {

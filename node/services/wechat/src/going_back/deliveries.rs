@@ -144,12 +144,14 @@ impl GoingBack {
         findings: &mut Findings,
     ) -> Result<()> {
         self.trace(deliveries, |one| step.may_concern(one)).await?;
+        let concerned = deliveries.iter().filter(|one| step.may_concern(one));
+        let until_ms = concerned.map(|one| one.accepted_at_ms.unwrap_or(self.now_ms)).max().unwrap_or(self.now_ms);
         let mut is_triggering = None;
         for one in &*deliveries {
             let mut verdict = if step.may_concern(one) { step.verdict(one) } else { Verdict::Unaffected };
             if verdict == Verdict::Undone && one.trace.as_ref().is_some_and(|trace| !trace.writes.is_empty()) {
                 if is_triggering.is_none() {
-                    is_triggering = Some(self.has_running_trigger(step.collection()).await?);
+                    is_triggering = Some(self.has_pending_trigger(step.collection(), until_ms).await?);
                 }
                 if is_triggering == Some(true) {
                     verdict = Verdict::Partly(Obstacle::Running);

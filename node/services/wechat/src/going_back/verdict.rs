@@ -30,7 +30,7 @@ impl Obstacle {
                 "would get back the writes that an undo has taken from them, which only `yunbase wechat notices --retry undone` may repeat"
             }
             Self::Running => {
-                "may have triggers that are still running, and would run again; retry when they have ended"
+                "may have triggers that are running or waiting, and would run again; retry when they have ended"
             }
             Self::Unknown => "may have written both to this collection and to others, which the history does not show",
         }
