@@ -365,15 +365,18 @@ async function deployListed(name, source, callers) {
   assert.equal(status, 0, stderr);
 }
 
-test('a rollback does not open a callback to the users of its successor', async () => {
+test('a rollback or a restore does not open a callback to the users of its successor', async () => {
   await deployListed('billed', "exports.main = async () => 'paid'", ['@wechat']);
+  await cluster.cli('backup', 'create', ...REPOSITORY);
   await deployListed('billed', "exports.main = async () => process.env.TCB_SOURCE === 'wx_paycallback' ? 'paid' : 'listed'", ['@users', '@wechat']);
   const send = async () => (await call('billed', ann, { outTradeNo: 'no-1' })).body;
   assert.equal(await send(), 'listed');
   assert.match(await warningsOf('fn', 'rollback', 'billed'), /change setting callers from @users,@wechat to @wechat/);
-  assert.match((await send()).message, /was rolled back to version 1/);
+  assert.match((await send()).message, /has returned to version 1/);
   await cluster.cli('fn', 'rollback', 'billed', '--to', '2');
   assert.equal(await send(), 'listed');
+  await cluster.cli('backup', 'restore', ...REPOSITORY, '--yes');
+  assert.match((await send()).message, /has returned to version 1/);
 });
 
 test("doctor offers no edit that opens a callback's helper", async () => {

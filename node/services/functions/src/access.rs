@@ -22,7 +22,8 @@ use yunbase_insight::traces::{CONDITION, USER_INFO};
 
 pub(crate) use self::declarations::DeployedFunctions;
 pub use self::exposure::Exposure;
-pub(crate) use self::limit::CallersLimit;
+pub use self::limit::with_callers_limit;
+pub(crate) use self::limit::{CallersLimit, LAST_CALLERS};
 pub(crate) use self::receivers::Receivers;
 pub(crate) use self::rule::Initiator;
 use self::rule::{Link, Verdict};
@@ -99,7 +100,7 @@ impl Parts {
         };
         let withheld = || {
             denied(format!(
-                "`{function}` was rolled back to version {}, which did not accept this call when it was last live; deploy a version that does",
+                "`{function}` has returned to version {}, which did not accept this call when it was last live; deploy a version that does",
                 version.number
             ))
         };

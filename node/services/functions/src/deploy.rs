@@ -514,7 +514,7 @@ impl Deployer {
 /// Distinguishes the workers of this attempt from all others. A counter based on the last commit would repeat: in the
 /// attempt after a rejected one, in a concurrent deployment, and when a function is deleted and created again. Code that
 /// never went live, or that was deleted, would then run.
-fn new_generation() -> i64 {
+pub(crate) fn new_generation() -> i64 {
     rand::random_range(1..=i64::MAX)
 }
 

@@ -55,7 +55,7 @@ mod timers;
 mod trigger_fixture;
 mod triggers;
 
-pub use access::Exposure;
+pub use access::{Exposure, with_callers_limit};
 pub use catch_up::PaymentBacklog;
 pub use changes::RestoredTrigger;
 pub use changes::position as change_log_position;

@@ -42,7 +42,7 @@ pub struct FunctionRecord {
     /// Secrets, each encrypted so that only nodes of the cluster can read it.
     #[serde(default)]
     pub secrets: BTreeMap<String, String>,
-    /// Set by a rollback, until the next deploy.
+    /// Set by a rollback or a restore, until the next deploy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub callers_limit: Option<CallersLimit>,
     /// Milliseconds since 1970.

@@ -64,7 +64,9 @@ pub(super) fn failure(collection: &str, error: yunbase_client::Error) -> CliErro
     let is_in_doubt = error.is_unknown() && !error.is_partial();
     let mut failure = CliError::from(error);
     if is_in_doubt {
-        let advice = format!("; before you repeat it, see what it wrote with `yunbase db history {collection}`");
+        let advice = format!(
+            "; before you repeat it, see what it wrote with `yunbase db history {collection}`, or with a query if a full disk has deleted that history"
+        );
         failure.message.push_str(&advice);
     }
     failure

@@ -286,7 +286,8 @@ async fn a_table_keeps_the_types_of_the_collection_in_every_conflict_mode() {
     let row = |id: &str, price: &str| format!("{id},{price},5,TRUE,\"[\"\"x\"\"]\"\n");
     let table = |price| format!("_id,price,stock,on,pics\n{}{}", row("a", "13"), row("b", price));
     for (mode, price) in [("merge", 13.0), ("replace", 13.0), ("skip", 12.5), ("fail", 12.5)] {
-        let (fake, flags) = (Fake::start(1).await, ["--conflict", mode]);
+        let (fake, mut flags) = (Fake::start(1).await, vec!["--conflict", mode]);
+        flags.extend(["merge", "replace"].contains(&mode).then_some("--ignore-base"));
         let stored = r#"{"_id":"a","price":12.5,"stock":5,"on":true,"pics":["x"]}"#;
         import(&fake, stored, &[]).await.unwrap();
         let error = import(&fake, &table("free"), &flags).await.unwrap_err();

@@ -1,4 +1,4 @@
-//! The steps of a reconciliation that keep rotated secrets and the bans of removed users in force. Each handles one page, and
+//! The steps of a reconciliation that keep rotated secrets, the callers of functions and the bans of removed users in force. Each handles one page, and
 //! returns where the next begins.
 
 use std::collections::BTreeSet;
@@ -7,8 +7,10 @@ use bson::{Bson, Document, doc};
 use yunbase_auth::bans::ban_id;
 use yunbase_auth::records::{IDENTITIES, USERS};
 use yunbase_base::call::Failure;
+use yunbase_base::collections::VERSIONS;
 use yunbase_base::state::BANS;
 use yunbase_functions::record::FUNCTIONS;
+use yunbase_functions::with_callers_limit;
 use yunbase_repository::with_secrets_of;
 
 use super::owners::written;
@@ -22,10 +24,21 @@ impl Reconciliation<'_> {
         let (store, present) = (self.cluster.documents(), scope(env));
         let page = store.page::<Document>(&present, FUNCTIONS, filter, &[], after, PAGE_DOCUMENTS).await?;
         let restored = self.look_up(&self.area.scope, FUNCTIONS, &page.records, "_id").await?;
+        let version_of =
+            |function: &Document| format!("{}/{}", text(function, "_id"), function.get_i64("version").unwrap_or(0));
+        let ids = Vec::from_iter(restored.values().map(|function| doc! { "_id": version_of(function) }));
+        let versions = self.look_up(&present, VERSIONS, &ids, "_id").await?;
+        // Only a restore in place keeps the present lists of callers.
+        let policy = self.cluster.map.policy(env).filter(|_| env == self.area.env);
         let mut writes = Vec::new();
         for function in &page.records {
             let name = text(function, "_id");
-            if let Some(changed) = restored.get(name).and_then(|earlier| with_secrets_of(earlier, function)) {
+            let Some(earlier) = restored.get(name) else {
+                continue;
+            };
+            let version = versions.get(&version_of(earlier));
+            let limited = policy.as_ref().and_then(|policy| with_callers_limit(earlier, function, version, policy));
+            if let Some(changed) = with_secrets_of(limited.as_ref().unwrap_or(earlier), function).or(limited) {
                 writes.push(written(FUNCTIONS, name, &changed)?);
             }
         }

@@ -1,10 +1,46 @@
-//! Keeps a rollback from opening old code to callers that were listed for newer code.
+//! Keeps a rollback or a restore from opening old code to callers that were listed for newer code.
 //!
 //! A callback that trusts its event lists only WeChat. Its successor may check `SOURCE` and list users too, and a rollback
 //! leaves that list as it is. The entries that the old version never had are therefore withheld until the next deploy.
 
+use bson::Document;
 use serde::{Deserialize, Serialize};
-use yunbase_base::policy::callers::{Callers, joined, without_additions};
+use yunbase_base::policy::Policy;
+use yunbase_base::policy::callers::{Callers, USERS, USERS_ANY_EVENT, joined, without_additions};
+
+/// The field of a replaced version with the list that it last had; empty if it had none.
+pub(crate) const LAST_CALLERS: &str = "last_callers";
+/// The field of a function's record with its [`CallersLimit`].
+const FIELD: &str = "callers_limit";
+
+/// The `restored` record of a function with the limit that it needs in place of its `present` one; `None` if it has that already.
+/// `version` is the present document of the restored version, unless that has been pruned.
+pub fn with_callers_limit(
+    restored: &Document,
+    present: &Document,
+    version: Option<&Document>,
+    policy: &Policy,
+) -> Option<Document> {
+    let number = restored.get_i64("version").ok()?;
+    let limit = if present.get_i64("version").ok()? == number {
+        present.get(FIELD).cloned()
+    } else if present.get_i64("next_version").ok()? <= number {
+        // The code is newer than any that the present list was written for.
+        return None;
+    } else {
+        let recorded = version.and_then(|version| version.get_str(LAST_CALLERS).ok());
+        let limit = CallersLimit::of_return(policy, restored.get_str("_id").ok()?, recorded);
+        limit.map(|CallersLimit { listed, admitted }| bson::bson!({ "listed": listed, "admitted": admitted }))
+    };
+    (restored.get(FIELD) != limit.as_ref()).then(|| {
+        let mut function = restored.clone();
+        function.remove(FIELD);
+        function.extend(limit.map(|limit| (FIELD.to_owned(), limit)));
+        // Nodes cache the limit of each generation.
+        function.insert("generation", crate::deploy::new_generation());
+        function
+    })
+}
 
 /// The callers of a function that was rolled back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,8 +52,19 @@ pub struct CallersLimit {
 }
 
 impl CallersLimit {
+    /// The limit for a version of `function` that becomes live again. Releases before 0.7.0 have `recorded` no list for it.
+    pub(crate) fn of_return(policy: &Policy, function: &str, recorded: Option<&str>) -> Option<Self> {
+        let listed = policy.callers(function);
+        if let Some(recorded) = recorded {
+            return Self::of(listed, (!recorded.is_empty()).then_some(Callers(recorded)));
+        }
+        // Nothing shows that this version of a callback was ever safe for users.
+        let entries = listed.filter(|_| policy.serves_wechat(function))?.entries();
+        Self::of(listed, Some(Callers(&joined(entries.filter(|entry| ![USERS, USERS_ANY_EVENT].contains(entry))))))
+    }
+
     /// The limit for a version that was last live with the list `earlier`. `None` if `listed` admits no more than that.
-    pub(crate) fn of(listed: Option<Callers<'_>>, earlier: Option<Callers<'_>>) -> Option<Self> {
+    fn of(listed: Option<Callers<'_>>, earlier: Option<Callers<'_>>) -> Option<Self> {
         let admitted = match listed {
             Some(listed) => without_additions(listed, earlier),
             None => earlier?.0.to_owned(),

@@ -13,20 +13,16 @@ use serde_json::json;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::collections::VERSIONS;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::policy::callers::{Callers, USERS, USERS_ANY_EVENT, joined};
 use yunbase_base::system_store::{Changes, Kept, Scope};
 use yunbase_server_proto::{RollbackDifference, RollbackPlan};
 
 use super::{Deployer, Live, Requirement};
-use crate::access::CallersLimit;
+use crate::access::{CallersLimit, LAST_CALLERS};
 use crate::record::{FunctionRecord, VersionConfig, VersionRecord};
 use crate::registry::{no_function, version_id};
 
 /// The field of [`History::last_variables`].
 pub(super) const LAST_VARIABLES: &str = "last_variables";
-
-/// The field of [`History::last_callers`].
-const LAST_CALLERS: &str = "last_callers";
 
 /// The document of a new version.
 #[derive(Serialize)]
@@ -132,16 +128,7 @@ impl Deployer {
         }
         let recorded = self.history(scope, &target.id).await?.last_callers;
         let policy = self.0.map.policy(&scope.env).unwrap_or_default();
-        let listed = policy.callers(&function.name);
-        let earlier = match (recorded, listed) {
-            (Some(recorded), _) => Some(recorded).filter(|list| !list.is_empty()),
-            // Nothing shows that this version of a callback was ever safe for users.
-            (None, Some(listed)) if policy.serves_wechat(&function.name) => {
-                Some(joined(listed.entries().filter(|entry| ![USERS, USERS_ANY_EVENT].contains(entry))))
-            }
-            (None, _) => return Ok(None),
-        };
-        Ok(CallersLimit::of(listed, earlier.as_deref().map(Callers)))
+        Ok(CallersLimit::of_return(&policy, &function.name, recorded.as_deref()))
     }
 
     /// Adds to `commit` that the live version of `function` ends with its present variables and callers. The commit must expect
