@@ -69,7 +69,7 @@ fn of_cut_off(env: &str, function: &str, calls: &[CutOffCall]) -> Issue {
         shown.collect::<Vec<_>>().join("; ")
     );
     let fix = format!(
-        "`yunbase db history COLLECTION --origin function:{function} --env {env}` shows these operations; complete or undo each. If the function is safe to run twice, declare it `repeatable`"
+        "`yunbase db history COLLECTION --env {env}` shows these operations; complete or undo each. If the function is safe to run twice, declare it `repeatable`"
     );
     Issue::new("calls_cut_off", problem, fix).about(function)
 }

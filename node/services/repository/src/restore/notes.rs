@@ -192,7 +192,7 @@ impl Restore {
             }
             if exists {
                 let returning = self.returning_users(if is_new { source } else { target }, changed).await?;
-                let text = "users that do not exist now return, and can sign in again";
+                let text = "users that do not exist now return, and can sign in again unless they are banned";
                 notes.extend(note("returning_users", text, returning));
             } else if source == target {
                 notes.extend(not_backed_up(state::of_environments()));
