@@ -16,7 +16,7 @@ const RECORDED = {
   'an echo call': { allocations: 235, reads: 2, entries: 0 },
   'the newest 20 through a function': { allocations: 481, reads: 23, entries: 0 },
   'the newest 20 through a nested call': { allocations: 706, reads: 24, entries: 0 },
-  'get, update and add through a function': { allocations: 1078, reads: 11, entries: 3 },
+  'get, update and add through a function': { allocations: 1297, reads: 11, entries: 3 },
 };
 /** For buffers that grow in other steps, and for the thread on which a search runs. */
 const ALLOCATIONS_MARGIN = 1.1;

@@ -55,10 +55,12 @@ before(async () => {
     again: { source: crediting('again', PLAIN, 'await gate()'), repeatable: true },
     waiting: { source: crediting('waiting', 'await gate()', PLAIN) },
     trigger: { source: crediting('trigger', PLAIN, 'await gate()'), triggers: on('orders', { retries: 3 }) },
-    // Only the run that waits credits, so a later due time cannot pass for a repetition.
+    // Only a run for the first due time credits, so a later one cannot pass for a repetition.
     timer: {
-      source: crediting('timer', `if (await isOpen()) return wallets.doc(id).update({ data: { times: db.command.push(event.Time) } });
-        await wallets.doc(id).update({ data: { ...data, times: [event.Time] } })`, 'await gate()').replace('main = async ()', 'main = async (event)'),
+      source: crediting('timer', `const [first = event.Time] = (await wallets.doc(id).get()).data.times ?? [];
+        const times = db.command.push(event.Time);
+        if (first !== event.Time) return wallets.doc(id).update({ data: { times } });
+        await wallets.doc(id).update({ data: { ...data, times } })`, 'await gate()').replace('main = async ()', 'main = async (event)'),
       triggers: [{ name: 'tick', type: 'timer', config: '* * * * * * *' }],
     },
   });
