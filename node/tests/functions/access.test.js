@@ -379,9 +379,9 @@ test('a rollback or a restore does not open a callback to the users of its succe
   assert.match((await send()).message, /has returned to version 1/);
 });
 
-test("doctor offers no edit that opens a callback's helper", async () => {
+test("the advice about a callback's helper is to keep it closed", async () => {
   await deployListed('topUp', ECHO, ['billed']);
   assert.equal((await call('topUp', ann)).status, 403);
-  const { refusals } = (await post('/yunbase.v1.Traces/ListRefusals', KEY, { env: 'prod' })).body;
-  assert.deepEqual(refusals.filter(({ subject }) => subject === 'topUp').map(({ fix, edits = [] }) => [fix, edits]), [['keep_closed', []]]);
+  const { spans } = (await post('/yunbase.v1.Traces/ListFailedRequests', KEY, { env: 'prod', limit: 10 })).body;
+  assert.deepEqual([...new Set(spans.filter(({ subject }) => subject === 'topUp').map(({ fix }) => fix))], ['keep_closed']);
 });

@@ -32,7 +32,7 @@ test('one action delivers all notices that a restore has undone', async ({ page 
   });
   await asOperator(page);
   await page.goto('demo/wechat/notices');
-  await expect(page.getByRole('note')).toHaveText('A restore has undone the delivery of 3 notices');
+  await expect(page.getByRole('note')).toHaveText('A restore or an undo has taken back the delivery of 3 notices');
   await page.getByRole('button', { name: 'Deliver undone notices' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Deliver undone notices' }).click();
   await expect(page.getByText('undone')).toHaveCount(0);
