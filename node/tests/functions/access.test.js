@@ -310,7 +310,7 @@ test('the lists refuse every forged event', async () => {
   assert.equal((await call('relay', ann, { to: 'paid', own: 'no-1' })).body.outcome, 'PERMISSION_DENIED');
   assert.equal((await call('unmarked', ann)).body, 403);
   assert.equal((await call('sender', ann)).status, 403);
-  assert.match((await call('paid', ann)).body.message, /because it handles WeChat's events/);
+  assert.match((await call('paid', ann)).body.message, /because it is a callback of WeChat/);
   assert.match((await doctor()).notes, /Functions that should stay closed[^]*\n {4}byNumber/);
   assert.match((await call('byStatus', ann)).body.message, /condition on `no` is undefined/);
 

@@ -32,7 +32,9 @@ use crate::identity::Prepared;
 
 /// Tells the worker that a user calls a handler, so that the members of WeChat's events are undefined; see `openid.js`.
 const WITHOUT_NOTICE: &str = "YUNBASE_CALL_WITHOUT_NOTICE";
-const CALLBACK_REASON: &str = ", because it handles WeChat's events, through which users could forge payments";
+/// Nodes below level 6 recognize this refusal by the words "is a callback of WeChat".
+const CALLBACK_REASON: &str =
+    ", because it is a callback of WeChat or is called by one, through which users could forge payments";
 
 fn denied(message: String) -> Failure {
     Failure::new(ErrorCode::PermissionDenied, message, Retry::Never)
