@@ -1,3 +1,5 @@
+//! Tests that a ban outlasts its account.
+
 use yunbase_base::testing::{ENV, Fixture};
 
 use super::*;
