@@ -42,7 +42,7 @@ test('revoked credentials stay revoked, in place and in a copy', async () => {
 
   await site.cli('env', 'create', 'empty');
   for (const env of ['copy', 'empty', 'prod']) {
-    await site.refuses(restore('--as', env), 0, env === 'prod' ? /earlier values: sign_in.custom=true\n.*sign in again: david\n/ : /sign in again: .*david/);
+    await site.refuses(restore('--as', env), 0, env === 'prod' ? /earlier values: sign_in.custom=true\n.*unless they are banned: david\n/ : /unless they are banned: .*david/);
     assert.deepEqual(await site.rows('auth', 'ticket-key', 'list', '--env', env), []);
     for (const [name, session] of Object.entries(sessions)) {
       if (env === 'prod') assert.equal(await isSignedIn(session), name === 'loyal', name);
