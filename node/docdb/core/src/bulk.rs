@@ -29,13 +29,22 @@ pub fn cannot_skip_triggers() -> Error {
     ))
 }
 
-/// Names the document with the encoded `id` in its error. An end user is not told, because she may not be allowed to read it.
+/// Names the document with the encoded `id` in its error.
 pub(crate) fn at_document(error: Error, id: &[u8], guard: Option<&Guard>) -> Error {
-    let (Ok((id, _)), None) = (decode_value(id, false), guard) else {
-        return error;
-    };
-    let id: String = id.to_string().chars().take(200).collect();
+    let Some(id) = shown_id(id, guard) else { return error };
     Error { message: format!("cannot change the document with _id {id}: {}", error.message), ..error }
+}
+
+/// Adds to `cause` that a write has come as far as the encoded `id`.
+pub(crate) fn after_document(cause: String, id: &[u8], guard: Option<&Guard>) -> String {
+    let Some(id) = shown_id(id, guard) else { return cause };
+    format!("cannot change the documents after _id {id}: {cause}")
+}
+
+/// An end user is not shown an `_id`, because she may not be allowed to read its document.
+fn shown_id(id: &[u8], guard: Option<&Guard>) -> Option<String> {
+    let (id, _) = decode_value(id, false).ok().filter(|_| guard.is_none())?;
+    Some(id.to_string().chars().take(200).collect())
 }
 
 /// The message of a write that fails for `cause` after it has changed `count` documents.

@@ -182,6 +182,21 @@ impl WritePlan {
         }
     }
 
+    /// Gives up a step that could not be proposed. The next one continues after the last that any attempt has applied.
+    pub fn withdraw_step(&mut self) {
+        if let Work::Many { progress, .. } = &mut self.work {
+            progress.restart();
+        }
+    }
+
+    /// Adds to `cause`, which ends a write to many documents, how far the write has come.
+    pub fn with_position(&self, cause: String) -> String {
+        match &self.work {
+            Work::Many { progress, .. } => bulk::after_document(cause, progress.done_to(), self.guard.as_deref()),
+            _ => cause,
+        }
+    }
+
     /// Whether it has checked some of its matches, but not all. It has then written nothing.
     pub fn is_checking(&self) -> bool {
         matches!(&self.work, Work::Many { progress, .. } if progress.is_checking())

@@ -1,7 +1,7 @@
 //! Writes: the leader plans them and proposes them as one or more commands. The state machine detects duplicate commands.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
@@ -15,6 +15,9 @@ use super::{Attempt, GroupRuntime, WriteRequest, too_late, turn};
 use crate::read_cost::ReadCost;
 use crate::scans::{Job, Profile, Search};
 use crate::{author, conditions, outcome, requester};
+
+/// Within this time, a leader whose disk is full hands over to a node that has room. It is shorter than a forwarded attempt.
+const HAND_OVER_TIME: Duration = Duration::from_secs(2);
 
 impl GroupRuntime {
     /// Carries out a write: plans it here and proposes it, step by step. `request_id` is what it is remembered by should it be costly
@@ -65,6 +68,7 @@ impl GroupRuntime {
     async fn take_steps(&self, planner: &mut Planner, has_patterns: bool, deadline: Instant) -> Attempt<OpReply> {
         // Once a step was carried out, a later one that did nothing must not read as "nothing happened".
         let mut has_begun = false;
+        let mut has_waited_for_room = false;
         let refused = |failure: Failure, has_begun: bool| match has_begun {
             true if failure.code == ErrorCode::ServerTimeout || failure.retry == Retry::Safe => {
                 Attempt::Unknown(failure.message)
@@ -117,6 +121,18 @@ impl GroupRuntime {
             drop(turn);
             let reply = match proposed {
                 Attempt::Done(Ok(reply)) => reply,
+                // A full disk can last, so the write ends with its count unless another leader can continue it.
+                Attempt::Done(Err(failure))
+                    if failure.code == ErrorCode::ResourceInsufficient && planner.changed() > 0 =>
+                {
+                    if has_waited_for_room {
+                        return Attempt::Done(Err(planner.stopped_by(failure)));
+                    }
+                    tokio::time::sleep_until(deadline.min(Instant::now() + HAND_OVER_TIME).into()).await;
+                    planner.withdraw_step();
+                    (has_begun, has_waited_for_room) = (true, true);
+                    continue;
+                }
                 Attempt::Done(Err(failure)) => return refused(failure, has_begun),
                 Attempt::NotLeader(_) if has_begun => {
                     let reason = "the leader changed between two steps of this write";
@@ -166,6 +182,21 @@ impl Planner {
             Self::Searching(search) => search.with_job(|lookup| lookup.plan.changed()),
             Self::Direct(_) => 0,
         }
+    }
+
+    fn withdraw_step(&self) {
+        if let Self::Searching(search) = self {
+            search.with_job(|lookup| lookup.plan.withdraw_step());
+        }
+    }
+
+    /// Makes the refusal of a step the outcome of the write.
+    fn stopped_by(&self, failure: Failure) -> Failure {
+        let message = match self {
+            Self::Searching(search) => search.with_job(|lookup| lookup.plan.with_position(failure.message)),
+            Self::Direct(_) => failure.message,
+        };
+        Failure::new(failure.code, message, Retry::Never)
     }
 }
 
@@ -242,14 +273,54 @@ impl Job for Lookup {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use bson::doc;
+    use yunbase_consensus::Admission;
     use yunbase_docdb_core::op::Op;
     use yunbase_rules::testing::{ENV, insert, update_all};
 
     use super::*;
     use crate::user::tests::{as_admin, pair};
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_full_disk_ends_a_half_done_write_with_its_count_and_position() {
+        let pair = pair().await;
+        as_admin(&pair.near, Op::CreateCollection { collection: "c".to_owned() }).await;
+        for ids in [0..500, 500..700] {
+            as_admin(&pair.near, insert("c", &Vec::from_iter(ids.map(|id| doc! { "_id": id })))).await;
+        }
+        let runtime = pair.near.router.groups().remove(0);
+        let deadline = Instant::now() + Duration::from_secs(60);
+        let Attempt::Done(Ok(session)) = runtime.open_session(deadline).await else {
+            panic!("no session");
+        };
+        let name = |sequence| yunbase_base::call::SessionSequence { session, sequence };
+        let op = || update_all("c", doc! {}, doc! { "$inc": { "n": 1 } });
+        let mut plan = WritePlan::new(ENV, op(), Some(name(1))).expect("a plan");
+        let first = loop {
+            let step = plan.advance(&runtime.database, (runtime.now_ms)(), &|| false).expect("a step");
+            if let Some(Step::Propose(command)) = step {
+                break command;
+            }
+        };
+        assert!(matches!(runtime.propose(first.into(), deadline).await, Attempt::Done(Ok(_))));
+
+        pair.near.host.set_admission(Admission::Owner);
+        let mut failures = Vec::new();
+        for sequence in [1, 2] {
+            let request = WriteRequest { env: ENV.to_owned(), op: op(), session: name(sequence), deadline };
+            let Attempt::Done(Err(failure)) = runtime.write(request, "r1").await else {
+                panic!("the write is not refused");
+            };
+            failures.push(failure);
+        }
+        let outcomes = Vec::from_iter(failures.iter().map(|failure| (failure.code.as_ref(), failure.retry)));
+        assert_eq!(outcomes, [("DATABASE_PARTIAL_WRITE", Retry::Never), ("RESOURCE_INSUFFICIENT", Retry::Safe)]);
+        let start =
+            "the write stopped after changing 500 documents: cannot change the documents after _id 499: the disk";
+        assert!(failures[0].message.starts_with(start), "{}", failures[0]);
+        let count = Op::Count { collection: "c".to_owned(), filter: bson::rawdoc! { "n": 1 } };
+        assert_eq!(as_admin(&pair.near, count).await, OpReply::Counted { count: 500 });
+    }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_write_that_runs_out_of_time_half_done_can_be_resumed() {

@@ -30,7 +30,7 @@ const GROUP: GroupId = GroupId(1);
 
 pub(crate) struct Side {
     pub(crate) router: Arc<Router>,
-    _host: Host,
+    pub(crate) host: Host,
 }
 
 /// A router with one group, of which it has a replica if it is the first node.
@@ -71,7 +71,7 @@ async fn side(id: u64, folder: &Path, forward: ForwardPool) -> Side {
         router.recorder().clone(),
         now_ms,
     ));
-    Side { router, _host: host }
+    Side { router, host }
 }
 
 pub(crate) struct Pair {

@@ -58,6 +58,16 @@ impl ManyProgress {
         self.has_checked_a_page && self.check.is_some()
     }
 
+    /// Encoded `_id` up to which all matches are written.
+    pub(crate) fn done_to(&self) -> &[u8] {
+        &self.walk.done_to
+    }
+
+    /// Forgets the planned step. The next one continues from what the session has stored.
+    pub(crate) fn restart(&mut self) {
+        *self = Self { counts: self.counts, ..Self::default() };
+    }
+
     /// The next step, or `None` after a page of the check that is not its last.
     pub(crate) fn next_step(
         &mut self,

@@ -9,10 +9,11 @@ use std::collections::BTreeMap;
 pub(super) const TEMPLATES: &[(&str, &str)] = &[
     // It ends other messages on a development cluster.
     ("policy_line", "{cause}; to allow this, put {line} into `policy` of yunbase.json, and deploy"),
-    // Bulk writes. The first three begin other messages.
+    // Bulk writes. The first four begin other messages.
     ("nothing_written", "nothing was written: {cause}"),
     ("partial_write", "the write stopped after changing {count} documents; undo operation {operation} before you repeat it, or exclude those documents: {cause}"),
     ("at_document", "cannot change the document with _id {id}: {cause}"),
+    ("after_document", "cannot change the documents after _id {id}: {cause}"),
     ("rename_trigger", "collection `{collection}` cannot be renamed, because trigger `{name}` of function `{function}` follows it; first deploy the trigger with the new name, or remove it"),
     ("collection_has_form", "collection `{collection}` cannot be renamed or dropped, because it has a form; remove the form first"),
     // Documents, collections and indexes.
