@@ -29,7 +29,7 @@ const ROOT = `${secretId}.${secretKey}`;
 let names = 0;
 const newName = () => `name${++names}`;
 
-/** A server of endless responses. It is also the source of an HTTP function, so it uses nothing of this file. */
+/** A server of endless responses, and of slow ones. It is also the source of an HTTP function, so it uses nothing of this file. */
 function endless(port) {
   const repeat = (to, text) => {
     const timer = setInterval(() => to.write(text), 100);
@@ -37,6 +37,8 @@ function endless(port) {
   };
   return require('node:http').createServer(({ url }, response) => {
     if (url === '/cached') response.writeHead(200, { 'cache-control': 'public, max-age=60' }).end();
+    else if (url.startsWith('/slow-plain')) setTimeout(() => response.end('whole answer'), 8000);
+    else if (url.startsWith('/slow-stream')) response.write('whole ', () => setTimeout(() => response.end('answer'), 8000));
     else if (url !== '/silent') repeat(response.writeHead(200, { 'content-type': 'text/event-stream' }), 'data: {"choices":[{"index":0,"delta":{"content":"a"}}]}\n\n');
   }).on('upgrade', (_, socket) => {
     socket.on('end', () => socket.destroy()).write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n');
@@ -262,6 +264,21 @@ describe('open work ends', { concurrency: true }, () => {
       assertRefused(dismiss, ['service', 'socket', 'model'], token, 'ruled'),
       assertRefused(() => expiring.employUntil(Date.now() + 500), OF_FUNCTIONS, expiring.token, 'guarded'),
     ]);
+  });
+
+  test('but a short response completes, also if its rule has stopped holding', async () => {
+    const [{ token, dismiss }, server] = [await createClerk(), endless(0)];
+    let arrived = 0;
+    await once(server.on('request', () => arrived++), 'listening');
+    cleanups.push(() => server.close().closeAllConnections());
+    await site.cli('service', 'set', 'metered', '--url', `http://127.0.0.1:${server.address().port}`);
+    await site.cli('policy', 'set', `invoke.metered=${IS_STAFF}`);
+    const ask = (route) => fetch(`${site.url}/v1/cloudrun/metered/${route}?env=${env}`, { headers: { authorization: `Bearer ${token}` } });
+    const answers = ['slow-plain', 'slow-stream'].map(async (route) => (await ask(route)).text());
+    await retry(() => assert.equal(arrived, answers.length));
+    await dismiss();
+    assert.equal((await ask('cached')).status, 403);
+    assert.deepEqual(await Promise.all(answers), ['whole answer', 'whole answer']);
   });
 
   test('when its function stops listing users, unless a key opened it', async () => {

@@ -384,4 +384,7 @@ test("the advice about a callback's helper is to keep it closed", async () => {
   assert.equal((await call('topUp', ann)).status, 403);
   const { spans } = (await post('/yunbase.v1.Traces/ListFailedRequests', KEY, { env: 'prod', limit: 10 })).body;
   assert.deepEqual([...new Set(spans.filter(({ subject }) => subject === 'topUp').map(({ fix }) => fix))], ['keep_closed']);
+  const { notes } = await doctor();
+  assert.match(notes, /Functions that should stay closed.*(\n {4}.*)*\n {4}topUp/);
+  assert.doesNotMatch(notes, /callers\.topUp|"topUp"/);
 });

@@ -1,5 +1,5 @@
 'use strict';
-// A burst of calls that each hold much memory never takes a shared worker to its limit, at which all its calls would fail.
+// A burst of calls that each hold much memory never takes a shared worker to its limit, so the calls of other functions succeed.
 
 const assert = require('node:assert/strict');
 const { once } = require('node:events');
@@ -19,6 +19,11 @@ async function withPicture({ url, mib, isFetched }) {
   return picture.byteLength >> 20;
 }
 
+/** Only waits at the gate `other`. */
+function waits({ url }) {
+  return new Promise((resolve) => require('http').get(`${url}other`, (response) => resolve(response.resume().statusCode)));
+}
+
 /** The pages of Node.js itself do not count against a worker's limit. */
 function privatePeakMib() {
   const status = require('fs').readFileSync('/proc/self/status', 'utf8');
@@ -26,9 +31,9 @@ function privatePeakMib() {
   return (peak - files) >> 10;
 }
 
-/** Starts a worker, and a server whose gates hold requests until they are opened. */
+/** Starts a worker in which another function's call is waiting, and a server whose gates hold requests until they are opened. */
 async function start(t) {
-  const [waiting, opened, picture] = [{ '/begin': [], '/end': [] }, new Set(), Buffer.alloc(PICTURE_MIB << 20, 1)];
+  const [waiting, opened, picture] = [{ '/begin': [], '/end': [], '/other': [] }, new Set(), Buffer.alloc(PICTURE_MIB << 20, 1)];
   const server = http.createServer(({ url }, response) => {
     if (url === '/picture') response.end(picture);
     else if (opened.has(url)) response.end();
@@ -41,20 +46,27 @@ async function start(t) {
   const host = await new Host().start(t, { isShared: true, memoryMib: LIMIT_MIB });
   host.on('action', (_, reply) => reply({}));
   const [call, peak] = [await host.define(`exports.main = ${withPicture}`), await host.define(`exports.main = ${privatePeakMib}`)];
-  const outcomes = [];
+  const [outcomes, url] = [[], `http://127.0.0.1:${server.address().port}/`];
+  const open = (gate) => opened.add(gate) && waiting[gate].splice(0).forEach((response) => response.end());
+  const other = (await host.define(`exports.main = ${waits}`))({ url });
+  await until(() => waiting['/other'].length === 1);
   return {
     waiting,
     opened,
     outcomes,
-    open: (gate) => opened.add(gate) && waiting[gate].splice(0).forEach((response) => response.end()),
-    call: (event) => call({ url: `http://127.0.0.1:${server.address().port}/`, mib: PICTURE_MIB, ...event }).then(({ outcome }) => outcomes.push(outcome)),
+    open,
+    async assertOtherSucceeds() {
+      open('/other');
+      assert.deepEqual(await other, { outcome: 'result', value: 200 });
+    },
+    call: (event) => call({ url, mib: PICTURE_MIB, ...event }).then(({ outcome }) => outcomes.push(outcome)),
     peakMib: async () => (await peak()).value,
   };
 }
 
 for (const isFetched of [false, true]) {
   test(`calls that have begun before the first one ${isFetched ? 'fetches' : 'allocates'} its picture fail alone`, async (t) => {
-    const { call, open, outcomes, peakMib, waiting } = await start(t);
+    const { assertOtherSucceeds, call, open, outcomes, peakMib, waiting } = await start(t);
     const calls = Array.from({ length: CALLS }, () => call({ isFetched }));
     await until(() => waiting['/begin'].length === CALLS);
     open('/begin');
@@ -64,13 +76,14 @@ for (const isFetched of [false, true]) {
     assert.deepEqual([...new Set(outcomes)].filter((outcome) => outcome !== 'result'), ['out of memory']);
     // Downloads grow together, so that none may complete.
     assert.ok(isFetched || outcomes.includes('result'));
+    await assertOtherSucceeds();
     const peak = await peakMib();
     assert.ok(peak < LIMIT_MIB, `${peak} MiB`);
   });
 }
 
 test('after one such call, the calls of a burst that would not fit go elsewhere, and none fails', async (t) => {
-  const { call, open, opened, outcomes, peakMib, waiting } = await start(t);
+  const { assertOtherSucceeds, call, open, opened, outcomes, peakMib, waiting } = await start(t);
   ['/begin', '/end'].forEach(open);
   await call();
   opened.clear();
@@ -79,5 +92,6 @@ test('after one such call, the calls of a burst that would not fit go elsewhere,
   ['/begin', '/end'].forEach(open);
   await Promise.all(calls);
   assert.deepEqual([...new Set(outcomes)].sort(), ['refused', 'result']);
+  await assertOtherSucceeds();
   assert.ok(await peakMib() < LIMIT_MIB);
 });
