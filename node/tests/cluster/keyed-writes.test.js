@@ -1,8 +1,8 @@
 'use strict';
-// A repeated write whose outcome the cluster may have forgotten is refused, whichever node receives it.
+// Whichever node receives a repeated request, it is not applied again, even if the cluster has forgotten its outcome.
 
 const assert = require('node:assert/strict');
-const { test } = require('node:test');
+const { before, test } = require('node:test');
 const { Site } = require('../lib/operator');
 
 /** From this many outcomes on, a group forgets those that are older than five minutes. */
@@ -11,6 +11,7 @@ const WRITERS = 100;
 const [RECENT_MS, FORGOTTEN_MS] = [1000, 3_600_000];
 
 const site = new Site(27200);
+const KEY = `${site.secretId}.${site.secretKey}`;
 
 /**
  * Adds 1 to a counter, and returns the code of the failure, if any.
@@ -20,15 +21,33 @@ const site = new Site(27200);
  * @param {number} [ageMs]
  */
 async function increment(url, _id, key, ageMs) {
-  const headers = { authorization: `Bearer ${site.secretId}.${site.secretKey}`, 'idempotency-key': key, ...(ageMs && { 'x-yunbase-age': String(ageMs) }) };
-  const write = { action: 'database.modifyDocument', envName: site.env, collectionName: 'counters', query: JSON.stringify({ _id }), data: '{"$inc": {"n": 1}}', merge: true };
-  const response = await fetch(`${url}/admin`, { method: 'POST', headers, body: JSON.stringify(write) });
+  const headers = { 'idempotency-key': key, ...(ageMs && { 'x-yunbase-age': String(ageMs) }) };
+  const write = { action: 'database.updateDocument', env: site.env, access_token: KEY, collectionName: 'counters', query: { _id }, data: { $inc: { n: 1 } }, merge: true };
+  const response = await fetch(`${url}/web`, { method: 'POST', headers, body: JSON.stringify(write) });
   return (await response.json()).code;
 }
 
-test('the age of a repetition reaches the leader through every node', async () => {
+before(async () => {
   await site.startThree();
-  await site.cli('db', 'collection', 'create', 'counters');
+  for (const name of ['counters', 'orders']) await site.cli('db', 'collection', 'create', name);
+});
+
+test('a first attempt that a proxy sends to every node has its effects once', async () => {
+  const source = `const cloud = require('wx-server-sdk'); cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
+    exports.main = async ({ key }) => (await cloud.database().collection('orders').add({ data: { key } }))._id;`;
+  await site.deploy({ order: { source } });
+  const order = async (url, key) => {
+    const headers = { authorization: `Bearer ${KEY}`, 'idempotency-key': key, 'x-yunbase-attempt': '1' };
+    return (await fetch(`${url}/v1/functions/order?env=${site.env}`, { method: 'POST', headers, body: JSON.stringify({ key }) })).json();
+  };
+  const answers = { together: await Promise.all(site.urls().map((url) => order(url, 'together'))), apart: [] };
+  for (const url of site.urls()) answers.apart.push(await order(url, 'apart'));
+  const orders = await site.documents('orders');
+  assert.deepEqual(orders.map(({ key }) => key).sort(), ['apart', 'together']);
+  for (const { _id, key } of orders) assert.deepEqual(answers[key], [_id, _id, _id]);
+});
+
+test('the age of a repetition reaches the leader through every node', async () => {
   await site.cli('db', 'insert', 'counters', '[{"_id": "others", "n": 0}, {"_id": "wallet", "n": 0}]');
   assert.equal(await increment(site.url, 'wallet', 'stored'), undefined);
   const leader = `http://127.0.0.1:${(await site.leader()).http}`;

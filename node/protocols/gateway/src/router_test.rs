@@ -7,12 +7,10 @@ use axum::body::Body;
 use axum::http::{HeaderMap, Request, StatusCode};
 use bson::rawdoc;
 use http_body_util::BodyExt;
-use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tower::ServiceExt;
-use yunbase_base::call::{Call, CallFuture, Caller, Execute, ReadLevel};
-use yunbase_base::repetition;
-use yunbase_docdb_core::op::{Op, OpReply};
+use yunbase_base::call::{Caller, ReadLevel};
+use yunbase_docdb_core::op::Op;
 use yunbase_net::limits::Limits;
 
 use crate::fake_backend::{Frozen, SESSION_TOKEN, StandIn};
@@ -66,34 +64,6 @@ async fn a_call_carries_who_where_and_until_when() {
     assert_eq!((call.read_level, call.session), (ReadLevel::Linearizable, None));
     assert_eq!(call.op, Op::CreateCollection { collection: "todo".into() });
     assert!(call.deadline > std::time::Instant::now());
-}
-
-#[tokio::test]
-async fn the_age_of_a_repetition_reaches_its_write() {
-    struct Ages(Arc<Mutex<Vec<Option<u64>>>>);
-
-    impl Execute for Ages {
-        fn execute(&self, _: Call) -> CallFuture {
-            let ages = self.0.clone();
-            Box::pin(async move {
-                ages.lock().push(repetition::age_ms());
-                Ok(OpReply::Done)
-            })
-        }
-    }
-
-    let ages = Arc::new(Mutex::new(Vec::new()));
-    let app = router(GatewayState { execute: Arc::new(Ages(ages.clone())), ..node().state(Limits::default()) });
-    let body = json!({"action": "database.addCollection", "collectionName": "todo", "envName": "env-1"});
-    for age in [None, Some("20000"), Some("soon")] {
-        let mut write = request(KEY, body.to_string());
-        write.headers_mut().insert("idempotency-key", "k".parse().unwrap());
-        if let Some(age) = age {
-            write.headers_mut().insert("x-yunbase-age", age.parse().unwrap());
-        }
-        app.clone().oneshot(write).await.unwrap();
-    }
-    assert_eq!(*ages.lock(), [None, Some(20_000)], "an age that is no number refuses the write");
 }
 
 #[tokio::test]

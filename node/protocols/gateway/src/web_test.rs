@@ -6,14 +6,16 @@ use axum::body::Body;
 use axum::http::{Request, StatusCode};
 use bson::rawdoc;
 use http_body_util::BodyExt;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tower::ServiceExt;
-use yunbase_base::call::Caller;
-use yunbase_docdb_core::op::Op;
+use yunbase_base::call::{Call, CallFuture, Caller, Execute};
+use yunbase_base::repetition;
+use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_net::limits::Limits;
 
 use crate::fake_backend::{StandIn, access_token};
-use crate::router;
+use crate::{GatewayState, router};
 
 async fn send(node: &Arc<StandIn>, uri: &str, body: &Value) -> Value {
     let request = Request::post(uri)
@@ -54,6 +56,34 @@ async fn users_are_who_their_token_says() {
     assert_eq!(call.env, "env-1");
     let Caller::User(user) = call.caller else { panic!("{:?}", call.caller) };
     assert_eq!(user.uid, "ann");
+}
+
+#[tokio::test]
+async fn the_age_of_a_repetition_reaches_its_write() {
+    struct Ages(Arc<Mutex<Vec<Option<u64>>>>);
+
+    impl Execute for Ages {
+        fn execute(&self, _: Call) -> CallFuture {
+            let ages = self.0.clone();
+            Box::pin(async move {
+                ages.lock().push(repetition::age_ms());
+                Ok(OpReply::Removed { removed: 1 })
+            })
+        }
+    }
+
+    let ages = Arc::new(Mutex::new(Vec::new()));
+    let app = router(GatewayState { execute: Arc::new(Ages(ages.clone())), ..node().state(Limits::default()) });
+    let token = access_token("env-1", "ann", "genuine");
+    let body = with(action("deleteDocument", &token), &json!({"query": {"_id": "x"}, "multi": false}));
+    for age in [None, Some("20000"), Some("soon")] {
+        let mut write = Request::post("/web").header("idempotency-key", "k");
+        if let Some(age) = age {
+            write = write.header("x-yunbase-age", age);
+        }
+        app.clone().oneshot(write.body(Body::from(body.to_string())).unwrap()).await.unwrap();
+    }
+    assert_eq!(*ages.lock(), [None, Some(20_000)], "an age that is no number refuses the write");
 }
 
 #[tokio::test]
