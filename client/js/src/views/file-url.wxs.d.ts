@@ -6,8 +6,10 @@ export interface ViewData {
   url: string;
   env: string;
   aliases: string[];
-  /** Opens the files that the user may read. Empty if files are public. */
+  /** Names the user whose rules apply, in base64url. Empty if files are public. */
   token: string;
+  /** Signs the path of each file that `token` is to open. Clusters below feature level 6 issue none. */
+  key?: number[];
   /** A token is needed, or may be, and has not arrived. */
   waiting: boolean;
   /** Present if every user may read files, which then have the same URL for all users. */

@@ -11,7 +11,7 @@ import { filePath, url, type Upload, type ViewData } from './file-url.wxs';
 
 /**
  * The member of each page's data. Apps often store `this.data` whole, so members of this name are left out of
- * documents and function calls: the token must not reach other users.
+ * documents and function calls: the key must not reach other users.
  */
 export const VIEW_DATA = 'yunbaseFiles';
 
@@ -82,11 +82,11 @@ export class Views {
   }
 
   data(): ViewData {
-    const { env = '', aliases = [], token = '', expiresAt = 0, shared } = this.grant ?? {};
+    const { env = '', aliases = [], token = '', key, expiresAt = 0, shared } = this.grant ?? {};
     const expired = Date.now() >= expiresAt;
     const waiting = this.grant ? expired && (token !== '' || shared !== undefined) : this.expected;
     const uploads = this.uploads.filter(({ at }) => Date.now() - at < STALE_MS);
-    const data: ViewData = { url: this.client.transport.working, env, aliases, token: expired ? '' : token, waiting, uploads };
+    const data: ViewData = { url: this.client.transport.working, env, aliases, token: expired ? '' : token, key, waiting, uploads };
     if (shared && !expired) data.shared = { ...shared, except: shared.except.concat(uploads.map(({ path }) => path)) };
     return data;
   }
@@ -155,7 +155,7 @@ export class Views {
       const old = this.grant;
       // A new token changes every URL and so reloads every image. The old one is kept while it has enough life left.
       if (old?.token && grant.token && old.signInId === grant.signInId && old.expiresAt - Date.now() > lifeMs / 2) {
-        grant = { ...grant, token: old.token, expiresAt: old.expiresAt };
+        grant = { ...grant, token: old.token, key: old.key, expiresAt: old.expiresAt };
       }
       this.grant = grant;
       this.failures = 0;
@@ -180,8 +180,8 @@ export class Views {
 
 function fetchGrant(client: Client): Promise<Grant> {
   return client.session('storage').run(READ_ROUNDS, (attempt) =>
-    attempt.action<Grant & { expiresIn: number }>('storage.getViewToken', {}).then(({ env, aliases, token, shared, expiresIn }) => {
-      return { env, aliases, token, shared, expiresAt: Date.now() + expiresIn * 1000, signInId: attempt.credentials.signInId };
+    attempt.action<Grant & { expiresIn: number }>('storage.getViewToken', { signs: true }).then((grant) => {
+      return { ...grant, expiresAt: Date.now() + grant.expiresIn * 1000, signInId: attempt.credentials.signInId };
     }),
   );
 }

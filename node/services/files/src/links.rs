@@ -7,6 +7,7 @@ use yunbase_base::signed_token::{Kind, TokenSigner};
 
 use crate::issuers::IssuedTicket;
 use crate::path::FilePath;
+use crate::sharing::is_signature_of;
 
 /// Gives out addresses and checks them.
 #[derive(Clone)]
@@ -45,6 +46,10 @@ pub struct Viewer {
 
 /// View tokens are signed for this in place of an environment, so that none is ever a valid URL signature.
 const VIEWERS: &str = ":viewers";
+/// Likewise for the view tokens that open a file only together with the signature of its path.
+const KEYED_VIEWERS: &str = ":keyed-viewers";
+/// Likewise for the keys of those tokens. Nothing is signed for this, because a signature would reveal half of a key.
+const VIEWER_KEYS: &str = ":viewer-keys";
 
 /// What the right to write depends on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,7 +87,21 @@ impl Links {
         self.seal.check(Kind::Download, env, &signed, signature)
     }
 
-    /// A view token; `None` until the node knows its cluster.
+    /// A view token that opens nothing by itself, and the key with which its holder signs paths. `None` until the node knows its cluster.
+    pub(crate) fn issue_keyed_viewer(&self, viewer: &Viewer) -> Option<(String, [u8; 32])> {
+        let token = self.seal.seal(Kind::Download, KEYED_VIEWERS, &serde_json::to_vec(viewer).ok()?)?;
+        let key = self.seal.key(Kind::Download, VIEWER_KEYS, token.as_bytes())?;
+        Some((token, key))
+    }
+
+    /// The content of such a token, if `signature` was made for `path` with its key. The caller must check whether it has expired.
+    pub(crate) fn open_keyed_viewer(&self, token: &str, path: &str, signature: &str) -> Option<Viewer> {
+        let payload = self.seal.open(Kind::Download, KEYED_VIEWERS, token)?;
+        let key = self.seal.key(Kind::Download, VIEWER_KEYS, token.as_bytes())?;
+        serde_json::from_slice(&payload).ok().filter(|_| is_signature_of(&key, path, signature))
+    }
+
+    /// A view token that needs no signature; `None` until the node knows its cluster.
     pub fn issue_viewer(&self, viewer: &Viewer) -> Option<String> {
         let payload = serde_json::to_vec(viewer).ok()?;
         self.seal.seal(Kind::Download, VIEWERS, &payload)

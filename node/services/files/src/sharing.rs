@@ -14,6 +14,7 @@ use yunbase_base::system_store::Scope;
 use crate::error::StorageResult;
 use crate::file_service::FileService;
 use crate::lasting::{LastingLinks, VerifiedLink};
+use crate::links::Viewer;
 use crate::metadata::ACL;
 use crate::path::FilePath;
 use crate::record::FileRecord;
@@ -30,6 +31,8 @@ const SKEW_S: i64 = 3600;
 pub(crate) const SIGNATURE_DIGITS: usize = 32;
 /// A user with more private files gets no key.
 const PRIVATE_FILES_MAX: usize = 32;
+/// Nodes below this feature level refuse view tokens that have a key.
+const KEYED_TOKEN_LEVEL: u32 = 6;
 
 /// What a client needs to make view links.
 #[non_exhaustive]
@@ -57,6 +60,25 @@ pub async fn hosted_query(service: &FileService, scope: &Scope, record: &FileRec
     }
     let links = LastingLinks::read_or_create(service, scope).await?;
     Ok(Some(links.query(record)))
+}
+
+/// A view token, and the key that its holder must sign paths with if it has one. `None` until the node knows its cluster.
+pub fn view_token(service: &FileService, viewer: &Viewer, signs_paths: bool) -> Option<(String, Option<Vec<u32>>)> {
+    if !signs_paths || service.files.inner().map.lifecycle().level() < KEYED_TOKEN_LEVEL {
+        return Some((service.links.issue_viewer(viewer)?, None));
+    }
+    let (token, key) = service.links.issue_keyed_viewer(viewer)?;
+    Some((token, Some(words_of(&key))))
+}
+
+fn words_of(key: &[u8; 32]) -> Vec<u32> {
+    key.as_chunks::<4>().0.iter().map(|word| u32::from_le_bytes(*word)).collect()
+}
+
+/// Whether `text` is the signature that a client makes for `path` with `key`.
+pub(crate) fn is_signature_of(key: &[u8; 32], path: &str, text: &str) -> bool {
+    let digits = blake3::keyed_hash(key, path.as_bytes()).to_hex();
+    bool::from(digits.as_bytes()[..SIGNATURE_DIGITS].ct_eq(text.as_bytes()))
 }
 
 /// The key for the views of `user`; `None` if they must use the view token or plain URLs.
@@ -87,10 +109,8 @@ pub async fn view_key(
     if private.len() > PRIVATE_FILES_MAX {
         return Ok(None);
     }
-    let key = key_at(&links, &scope.env, now_s);
-    let words = key.as_chunks::<4>().0.iter();
     Ok(Some(ViewKey {
-        words: words.map(|word| u32::from_le_bytes(*word)).collect(),
+        words: words_of(&key_at(&links, &scope.env, now_s)),
         private_paths: private.into_iter().map(|record| record.path).collect(),
     }))
 }
@@ -103,11 +123,7 @@ pub(crate) fn verify_view(
     text: &str,
     now_s: i64,
 ) -> Option<VerifiedLink> {
-    let is_signed_at = |at_s: i64| {
-        let hash = blake3::keyed_hash(&key_at(links, env, at_s), path.as_str().as_bytes());
-        let digits = hash.to_hex();
-        bool::from(digits.as_bytes()[..SIGNATURE_DIGITS].ct_eq(text.as_bytes()))
-    };
+    let is_signed_at = |at_s: i64| is_signature_of(&key_at(links, env, at_s), path.as_str(), text);
     (is_signed_at(now_s + SKEW_S) || is_signed_at(now_s - GRACE_S)).then(VerifiedLink::without_owner)
 }
 

@@ -60,14 +60,14 @@ pub(crate) async fn dispatch(
         LINK => links(&calls, params).await?,
         DELETE => deletions(&calls, params).await?,
         COPY => copies(&calls, params).await?,
-        VIEW_TOKEN => view_token(&calls).await?,
+        VIEW_TOKEN => view_token(&calls, params).await?,
         _ => authority::answer(&calls, params).await?,
     };
     Ok(Answer::of(data.to_string()))
 }
 
 /// What an app needs to turn file ids into URLs by itself.
-async fn view_token(calls: &FileCalls<'_>) -> Result<Value, Failure> {
+async fn view_token(calls: &FileCalls<'_>, params: &Params<'_>) -> Result<Value, Failure> {
     let Caller::User(user) = calls.caller else {
         let message = "view tokens are for end users; with a key, use getTempFileURL";
         return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
@@ -75,12 +75,16 @@ async fn view_token(calls: &FileCalls<'_>) -> Result<Value, Failure> {
     let env = &calls.scope.env;
     let viewer = Viewer { env: env.clone(), user: (**user).clone(), until_s: calls.now_s + VIEW_TOKEN_LIFE_S };
     let is_public = calls.door.access.is_public(&calls.scope).await?;
-    let token = match is_public {
-        true => String::new(),
-        false => calls.door.links.issue_viewer(&viewer).ok_or_else(super::no_files)?,
+    let signs_paths = params.flag("signs")?.unwrap_or(false);
+    let (token, token_key) = match is_public {
+        true => (String::new(), None),
+        false => sharing::view_token(calls.door, &viewer, signs_paths).ok_or_else(super::no_files)?,
     };
     let aliases = calls.keys.aliases_of(env);
     let mut grant = json!({ "env": env, "aliases": aliases, "token": token, "expiresIn": VIEW_TOKEN_LIFE_S });
+    if let Some(key) = token_key {
+        grant["key"] = json!(key);
+    }
     let key = sharing::view_key(calls.door, &calls.scope, user, is_public, calls.now_s);
     // The token is enough to show files, for example while a full disk refuses the environment's first key.
     if let Ok(Some(key)) = Box::pin(key).await {

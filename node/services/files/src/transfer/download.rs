@@ -56,7 +56,7 @@ pub(super) async fn serve(state: &TransferState, place: &Place, parts: &Parts) -
     let is_link = query.link.is_some() || query.view.is_some();
     let (reader, path) = match (&query.viewer, &query.signature, is_link) {
         (Some(token), _, _) => {
-            user = viewer(state, place, token).await?;
+            user = viewer(state, place, token, query.view.as_deref()).await?;
             (Reader::User(&service.access, &user), first_reading()?)
         }
         (None, Some(signature), _) => {
@@ -237,13 +237,18 @@ impl Query {
     }
 }
 
-/// The user of a view token, who is still signed in.
-async fn viewer(state: &TransferState, place: &Place, token: &str) -> StorageResult<EndUser> {
-    let env = &place.scope.env;
-    let viewer = state.door.links.open_viewer(token);
+/// The user of a view token, who is still signed in. A token that has a key needs the `signature` of the path.
+async fn viewer(state: &TransferState, place: &Place, token: &str, signature: Option<&str>) -> StorageResult<EndUser> {
+    let (env, links) = (&place.scope.env, &state.door.links);
+    let path = place.readings.first().map_or("", String::as_str);
+    let viewer = signature.and_then(|signature| links.open_keyed_viewer(token, path, signature));
+    let viewer = viewer.or_else(|| links.open_viewer(token));
     let viewer = viewer.filter(|viewer| viewer.env == *env && viewer.until_s >= state.now_s());
-    let viewer = viewer
-        .ok_or_else(|| StorageError::Denied("the view token is invalid or expired; request a new one".to_owned()))?;
+    let viewer = viewer.ok_or_else(|| {
+        StorageError::Denied(
+            "the view token is invalid, expired or not signed for this file; request a new one".to_owned(),
+        )
+    })?;
     issuers::check(&state.door, env, Issuer::Viewer(&viewer.user)).await?;
     Ok(viewer.user)
 }
