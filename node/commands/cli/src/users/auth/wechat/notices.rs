@@ -16,17 +16,8 @@ use crate::output::print_warning;
 use crate::users::{Shared, time};
 
 #[derive(Debug, Args)]
-pub(in crate::users::auth) struct NoticesArgs {
-    #[command(flatten)]
-    mode: Mode,
-    /// Accepted for scripts; nothing here asks for a confirmation
-    #[arg(long = "yes", hide = true)]
-    _yes: bool,
-}
-
-#[derive(Debug, Args)]
 #[group(multiple = false)]
-struct Mode {
+pub(in crate::users::auth) struct NoticesArgs {
     /// Deliver this notice now, or with `undone` all that a restore or an undo has taken back
     #[arg(long, value_name = "ID")]
     retry: Option<String>,
@@ -47,11 +38,7 @@ struct Mode {
     redeliver: Option<String>,
 }
 
-pub(super) async fn run(
-    target: &Environment,
-    shared: &Shared,
-    NoticesArgs { mode: args, .. }: NoticesArgs,
-) -> Result<(), CliError> {
+pub(super) async fn run(target: &Environment, shared: &Shared, args: NoticesArgs) -> Result<(), CliError> {
     let (mut service, env) = (Connection::of(&target.cluster).await?, target.env.clone());
     let (verb, state, id) = match (&args.retry, &args.discard, &args.acknowledge, &args.redeliver) {
         (Some(id), ..) => ("retry", "undelivered", id),
@@ -108,7 +95,7 @@ pub(super) async fn run(
     shared.output.value(&json!({ "id": id }))
 }
 
-async fn list(service: &mut Connection, env: &str, args: &Mode) -> Result<Vec<Document>, CliError> {
+async fn list(service: &mut Connection, env: &str, args: &NoticesArgs) -> Result<Vec<Document>, CliError> {
     let mut rows = Vec::new();
     loop {
         let request = next_page(env, &rows);
