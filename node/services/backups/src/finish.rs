@@ -261,7 +261,7 @@ impl LocalCluster {
         let reset = Op::Update {
             collection: yunbase_functions::record::CHANGES.to_owned(),
             update: UpdateOp {
-                update: rawdoc! { "$set": { "position": position.await? } },
+                update: rawdoc! { "$set": { "position": position.await? }, "$unset": { "handover": "" } },
                 multi: true,
                 ..UpdateOp::default()
             },

@@ -62,7 +62,7 @@ use self::log::SharedLog;
 use self::matching::Matcher;
 pub use self::unhandled::RestoredTrigger;
 use crate::background::{Background, Tasks, check_name};
-use crate::record::{ChangeRecord, ChangeTrigger};
+use crate::record::{ChangeRecord, ChangeTrigger, Handover};
 
 /// Validates a trigger.
 pub(crate) fn check(trigger: &ChangeTrigger) -> Result<(), String> {
@@ -109,7 +109,7 @@ pub async fn position(execute: &dyn Execute, env: &str, deadline: Instant) -> Re
     }
 }
 
-/// The record that a deployment writes for a trigger. If the collection is unchanged, it keeps the position of `before`.
+/// The record that a deployment writes for a trigger. If the collection is unchanged, it continues where `before` is.
 pub(crate) fn record(
     function: &str,
     trigger: &ChangeTrigger,
@@ -122,10 +122,32 @@ pub(crate) fn record(
         function: function.to_owned(),
         trigger: trigger.clone(),
         position: before.map_or(position, |before| &before.position).to_owned(),
+        handover: before.and_then(|before| before.handover.clone()),
+    }
+}
+
+impl Handover {
+    fn last(&self) -> Option<Position> {
+        place::parse(self.until.as_deref()?)
+    }
+
+    /// Whether the former function has nothing left once the changes up to `processed` are finished.
+    fn is_complete(&self, processed: Position) -> bool {
+        self.last().is_some_and(|last| last <= processed)
     }
 }
 
 impl ChangeRecord {
+    /// The handover, if the change at `position` belongs to its function.
+    fn former(&self, position: Position) -> Option<&Handover> {
+        self.handover.as_ref().filter(|handover| handover.last().is_none_or(|last| position <= last))
+    }
+
+    /// The function that gets the change at `position`.
+    fn function_at(&self, position: Position) -> &str {
+        self.former(position).map_or(&self.function, |former| &former.function)
+    }
+
     /// The position up to which every change has been processed; `None` if it is malformed.
     pub fn processed(&self) -> Option<Position> {
         place::parse(&self.position)

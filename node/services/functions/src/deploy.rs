@@ -5,6 +5,7 @@
 //! their chunks are referenced at all times. Running calls finish on the version that they started with.
 
 mod code;
+mod handover;
 mod overlap;
 mod ready;
 mod rollback;
@@ -39,6 +40,7 @@ use crate::secrets::Secrets;
 use crate::sharing::Sharing;
 use crate::{changes, timers};
 pub(crate) use code::{Code, Package};
+use handover::Moved;
 use overlap::overlapped;
 use ready::Requirement;
 use rollback::{LAST_VARIABLES, NewVersion};
@@ -128,6 +130,7 @@ impl Deployer {
             changes::check_level(&config.changes, self.0.map.lifecycle().level()).map_err(refused)?;
         }
         let position = (self.0.position)(scope.env.clone()).await?;
+        let moved = Box::pin(self.moved_triggers(scope, &deployments)).await?;
         let mut commit = Changes::default();
         let (mut lives, mut added) = (Vec::new(), 0);
         let mut steps = Vec::new();
@@ -150,7 +153,7 @@ impl Deployer {
             let record = &live.version;
             commit.put(VERSIONS, &record.id, &NewVersion { record, replaced })?;
             commit.expect_none(VERSIONS, &live.version.id);
-            self.put_live(scope, &live, &before, &position, &mut commit).await?;
+            self.put_live(scope, &live, &before, (&position, &moved), &mut commit).await?;
             self.prune_versions(scope, &live, replaced, &mut commit).await?;
             lives.push(live);
         }
@@ -211,6 +214,7 @@ impl Deployer {
         let Some(kept) = &before.function else {
             return Ok(false);
         };
+        self.check_handed_over(scope, name).await?;
         let mut commit = Changes::default();
         commit.expect_id(FUNCTIONS, name, kept);
         commit.remove(FUNCTIONS, name);
@@ -405,13 +409,13 @@ impl Deployer {
         FunctionRecord { generation: new_generation(), updated_at_ms: self.0.clock.now_unix_ms(), ..function.clone() }
     }
 
-    /// Adds a version's activation, timers, triggers and paths to `commit`.
+    /// Adds a version's activation, timers, triggers and paths to `commit`. A new trigger starts at `position`, unless it has `moved`.
     async fn put_live(
         &self,
         scope: &Scope,
         live: &Live,
         before: &Before,
-        position: &str,
+        (position, moved): (&str, &Moved),
         commit: &mut Changes,
     ) -> Result<(), Failure> {
         let name = &live.function.name;
@@ -435,11 +439,17 @@ impl Deployer {
             }
         }
         for trigger in &config.changes {
-            let earlier = changes.remove(&format!("{name}/{}", trigger.name));
-            let record = changes::record(name, trigger, earlier.as_ref(), position);
-            if Some(&record) != earlier.as_ref() {
-                commit.put(CHANGES, &record.id, &record)?;
+            let id = format!("{name}/{}", trigger.name);
+            let earlier = changes.remove(&id);
+            let record = changes::record(name, trigger, moved.get(&id).or(earlier.as_ref()), position);
+            if Some(&record) == earlier.as_ref() {
+                continue;
             }
+            // The trigger may store the end of its handover at any moment, and this write would undo that.
+            if let Some(open) = record.handover.as_ref().filter(|one| one.until.is_none() && !moved.contains_key(&id)) {
+                return Err(handover::unfinished(&record, open));
+            }
+            commit.put(CHANGES, &id, &record)?;
         }
         timers.keys().for_each(|id| commit.remove(TIMERS, id));
         changes.keys().for_each(|id| commit.remove(CHANGES, id));

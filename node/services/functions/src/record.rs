@@ -330,6 +330,21 @@ pub struct ChangeRecord {
     pub trigger: ChangeTrigger,
     /// The position in the group's change log up to which every change has been processed.
     pub position: String,
+    /// Set when a deploy moves the trigger from another function, until that one has handled its changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub handover: Option<Handover>,
+}
+
+/// The function that had a trigger before, and gets the changes up to the move.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Handover {
+    /// Its name.
+    pub function: String,
+    /// The number of its last version with the trigger.
+    pub version: i64,
+    /// The position of its last change. It must follow the deploy's commit, so the trigger stores it before its first delivery.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<String>,
 }
 
 /// A change that could not be delivered.

@@ -59,15 +59,23 @@ pub(super) fn refuse_copied_triggers(project: &Project, live: &BTreeMap<String, 
         };
         for new in project.functions.iter().filter(|one| !live.contains_key(&one.name)) {
             let own = &new.settings.config;
-            let timers = config
+            let timer = config
                 .timers
                 .iter()
-                .filter(|timer| own.timers.iter().any(|one| one.name == timer.name && one.cron == timer.cron));
-            let changes = config.changes.iter().filter(|trigger| {
+                .find(|timer| own.timers.iter().any(|one| one.name == timer.name && one.cron == timer.cron));
+            let change = config.changes.iter().find(|trigger| {
                 own.changes.iter().any(|one| one.name == trigger.name && one.collection == trigger.collection)
             });
-            if let Some(trigger) = timers.map(|one| &one.name).chain(changes.map(|one| &one.name)).next() {
-                let new = &new.name;
+            let new = &new.name;
+            // Deleting the old function first would lose the changes that it has not handled.
+            if let Some(trigger) = change.map(|one| &one.name) {
+                let message = say!(
+                    "nothing was deployed, because the new function `{new}` has the trigger `{trigger}` of `{old}`, which is still deployed, so its work would be done twice; to move the trigger, keep the folder `{old}` for this deploy, with no triggers and `\"callers\": []`, and delete `{old}` afterwards; if both should run, rename the trigger",
+                    "未部署任何内容：新云函数 `{new}` 带有 `{old}` 的触发器 `{trigger}`，而后者仍处于部署状态，同一项工作会执行两次；如需转移触发器，请在本次部署中保留文件夹 `{old}`，去掉其触发器并设置 `\"callers\": []`，之后再删除 `{old}`；如果两者都应运行，请给触发器改名"
+                );
+                return Err(CliError::new(Exit::Unsafe, message));
+            }
+            if let Some(trigger) = timer.map(|one| &one.name) {
                 let message = say!(
                     "nothing was deployed, because the new function `{new}` has the trigger `{trigger}` of `{old}`, which is still deployed, so its work would be done twice; if `{new}` replaces it, run `yunbase fn delete {old}` first, and if both should run, rename the trigger",
                     "未部署任何内容：新云函数 `{new}` 带有 `{old}` 的触发器 `{trigger}`，而后者仍处于部署状态，同一项工作会执行两次；如果 `{new}` 用于取代它，请先运行 `yunbase fn delete {old}`；如果两者都应运行，请给触发器改名"

@@ -10,10 +10,11 @@ use yunbase_base::call::Failure;
 use yunbase_base::functions::limits::{
     CHANGES_READ_PAUSE, DRAIN_TIME, POSITION_BYTES, POSITION_IDLE, POSITION_PAUSE, RETRY_PAUSE_MIN,
 };
-use yunbase_base::system_store::{Kept, Scope};
+use yunbase_base::system_store::{Kept, Scope, SystemStore, unexpected};
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::ChangesError;
 use yunbase_docdb_core::kv::StorageError;
+use yunbase_docdb_core::op::{Op, OpReply};
 
 use super::delivery::Delivery;
 use super::event::event;
@@ -38,7 +39,7 @@ pub(super) async fn follow(
     ending: CancellationToken,
 ) {
     let scope = Background::scope(&env, &id);
-    let kept = match background.store.get::<ChangeRecord>(&scope, CHANGES, &id).await {
+    let kept = match load(&background.store, &scope, &id).await {
         Ok(Some(kept)) => kept,
         Ok(None) => return,
         Err(error) => return tracing::warn!(env, trigger = id, %error, "failed to read a trigger"),
@@ -70,6 +71,23 @@ pub(super) async fn follow(
         ending,
     };
     consumer.run().await;
+}
+
+/// Reads the record of a trigger, and stores the end of a handover that has none yet. `None` if it was removed or written meanwhile.
+async fn load(store: &SystemStore, scope: &Scope, id: &str) -> Result<Option<Kept<ChangeRecord>>, Failure> {
+    let Some(kept) = store.get::<ChangeRecord>(scope, CHANGES, id).await? else {
+        return Ok(None);
+    };
+    let mut record = kept.record.clone();
+    let Some(handover) = record.handover.as_mut().filter(|handover| handover.until.is_none()) else {
+        return Ok(Some(kept));
+    };
+    let OpReply::Positioned { as_of, .. } = store.run(scope, Op::Positioned(Box::new(Op::ListCollections))).await?
+    else {
+        return Err(unexpected());
+    };
+    handover.until = Some(place::text(as_of));
+    store.swap(scope, CHANGES, id, &kept, record).await
 }
 
 struct Consumer {
@@ -211,7 +229,8 @@ impl Consumer {
         });
         let message = "the changes between these positions were deleted before the trigger handled them, as happens when the disk stays full; check the collection for missed changes";
         let event = event.to_string().into();
-        let buried = self.delivery.write_dead_letter(&event, &up_to, 0, message.to_owned());
+        let buried =
+            self.delivery.write_dead_letter(&event, (&self.kept.record.function, &up_to), 0, message.to_owned());
         if buried.await.is_some() {
             self.ledger.pass(oldest);
             self.has_ended = true;
@@ -220,7 +239,12 @@ impl Consumer {
 
     /// When the position is to be written next, if it has moved.
     fn save_at(&self) -> Option<Instant> {
-        if place::text(self.ledger.ended()) == self.kept.record.position {
+        let (record, ended) = (&self.kept.record, self.ledger.ended());
+        // The former function cannot be deleted before this is stored.
+        if record.handover.as_ref().is_some_and(|handover| handover.is_complete(ended)) {
+            return Some(self.saved_at + POSITION_PAUSE);
+        }
+        if place::text(ended) == record.position {
             return None;
         }
         let is_far = self.passed_bytes >= POSITION_BYTES;
@@ -236,7 +260,8 @@ impl Consumer {
         let (store, id) = (&self.background.store, &self.kept.record.id);
         // A restore may have moved the stored position ahead.
         let position = self.ledger.ended().max(self.kept.record.processed().unwrap_or_default());
-        let moved = ChangeRecord { position: place::text(position), ..self.kept.record.clone() };
+        let handover = self.kept.record.handover.clone().filter(|handover| !handover.is_complete(position));
+        let moved = ChangeRecord { position: place::text(position), handover, ..self.kept.record.clone() };
         let swapped = store.swap(&self.scope, CHANGES, id, &self.kept, moved);
         match swapped.await? {
             Some(kept) => {

@@ -62,8 +62,9 @@ impl Delivery {
             self.pause(wait).await?;
         }
         let position = place::text(pending.position);
-        let (function, trigger) = (&self.record.function, &self.record.trigger);
-        let change = (&**function, &*trigger.name, &*position);
+        let (function, trigger) = (self.record.function_at(pending.position), &self.record.trigger);
+        let qualifier = self.record.former(pending.position).map(|former| former.version.to_string());
+        let change = (function, &*trigger.name, &*position);
         let name = request_prefix(change);
         let mut backoff = Backoff::of(&name);
         let mut failed = 0;
@@ -72,10 +73,24 @@ impl Delivery {
                 place = self.permits.acquire() => place.ok()?,
                 () = self.ending.cancelled() => return None,
             };
-            if self.is_passed(pending.position).await {
-                return Some(pending);
+            match self.stored_position().await {
+                // A restore moves the position past all changes of the data that it replaces.
+                Ok(Some(stored)) if stored >= pending.position => return Some(pending),
+                Ok(Some(_)) => {}
+                // The trigger may have moved to another function, which gets the later changes.
+                Ok(None) => {
+                    self.ending.cancel();
+                    return None;
+                }
+                Err(error) => {
+                    drop(place);
+                    tracing::debug!(env = self.env, name, %error, "failed to read a trigger before a delivery; retrying");
+                    self.pause(backoff.next()).await?;
+                    continue;
+                }
             }
             let call = attempt(&self.env, change, failed, pending.event.clone());
+            let call = FunctionCall { qualifier: qualifier.clone(), ..call };
             let outcome = self.background.functions.call(call.clone()).await;
             drop(place);
             let failure = match outcome {
@@ -95,29 +110,32 @@ impl Delivery {
             tracing::debug!(env = self.env, name, %failure, ?pause, "retrying delivery of a change");
             self.pause(pause).await?;
         };
-        self.write_dead_letter(&pending.event, &position, failed, last).await?;
+        self.write_dead_letter(&pending.event, (function, &position), failed, last).await?;
         Some(pending)
     }
 
-    /// Whether the stored position is beyond a change. A restore moves it past all changes of the data that it replaces.
-    async fn is_passed(&self, position: Position) -> bool {
+    /// `None` if the trigger is gone. The replica that has supplied a change also has every deploy that precedes it.
+    async fn stored_position(&self) -> Result<Option<Position>, Failure> {
         let (store, id) = (&self.background.store, &self.record.id);
         let scope = Background::scope(&self.env, id);
-        let stored = store.document(&scope, CHANGES, id, ReadLevel::Stale).await.ok().flatten();
-        stored.and_then(|record| place::parse(record.get_str("position").ok()?)) >= Some(position)
+        let stored = store.document(&scope, CHANGES, id, ReadLevel::Stale).await?;
+        Ok(stored.and_then(|record| {
+            let collection = record.get_document("trigger").ok()?.get_str("collection").ok()?;
+            place::parse(record.get_str("position").ok()?).filter(|_| collection == self.record.trigger.collection)
+        }))
     }
 
     /// Writes a dead letter, retrying until it is durable; `None` as in [`Self::deliver`].
     pub(super) async fn write_dead_letter(
         &self,
         event: &Bytes,
-        position: &str,
+        (function, position): (&str, &str),
         attempts: i64,
         message: String,
     ) -> Option<()> {
         let letter = DeadLetter {
-            id: format!("{}/{position}", self.record.id),
-            function: self.record.function.clone(),
+            id: format!("{function}/{}/{position}", self.record.trigger.name),
+            function: function.to_owned(),
             trigger: self.record.trigger.name.clone(),
             event: String::from_utf8_lossy(event).into_owned(),
             message,

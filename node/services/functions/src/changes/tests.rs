@@ -97,6 +97,55 @@ fn summaries(functions: &Functions) -> Vec<String> {
     functions.runs().iter().map(summary).collect()
 }
 
+/// Moves the trigger of `f` to `g`, as a deploy does.
+async fn hand_over(bed: &Arc<Fixture>, trigger: &ChangeTrigger) {
+    let (store, scope) = (bed.store(), crate::trigger_fixture::scope(ENV));
+    let mut former = store.get::<ChangeRecord>(&scope, CHANGES, "f/t").await.unwrap().unwrap().record;
+    former.handover = Some(Handover { function: "f".to_owned(), version: 7, until: None });
+    let mut commit = yunbase_base::system_store::Changes::default();
+    commit.remove(CHANGES, "f/t");
+    commit.put(CHANGES, "g/t", &record("g", trigger, Some(&former), "")).unwrap();
+    assert!(store.commit(&scope, commit).await.unwrap());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_trigger_that_moves_gives_each_change_to_one_function() {
+    for seed in 0..4 {
+        let bed = bed().await;
+        let called = Arc::new(parking_lot::Mutex::new(BTreeMap::new()));
+        let noted = called.clone();
+        let functions = Functions::new(seed, move |call, random| {
+            let event: Value = serde_json::from_slice(&call.event).unwrap();
+            let n = event["Document"]["n"].as_i64().unwrap();
+            noted.lock().insert(n, (call.function.clone(), call.qualifier.clone()));
+            (Behaviour::Returns, Duration::from_millis(random.random_range(0..3000)))
+        });
+        let trigger = trigger(&KINDS, "", 0);
+        deploy(&bed, &trigger).await;
+        let mut nodes = [(); 3].map(|()| node(&bed, &functions));
+        let mut random = StdRng::seed_from_u64(seed);
+        for n in 0..200 {
+            put(&bed, &format!("d{}", n % 5), n).await;
+            sleep(Duration::from_millis(random.random_range(0..200))).await;
+            match n % 40 {
+                0 => move_leadership(&mut nodes, &mut random, Duration::from_secs(5)).await,
+                20 if n == 60 => hand_over(&bed, &trigger).await,
+                _ => {}
+            }
+        }
+        sleep(Duration::from_secs(300)).await;
+        put(&bed, "last", 200).await;
+        sleep(Duration::from_secs(10)).await;
+        let called = called.lock().clone();
+        assert_eq!((functions.runs().len(), called.len()), (201, 201), "seed {seed}");
+        assert!(called.values().map(|(function, _)| function).is_sorted(), "seed {seed}: {called:?}");
+        assert_eq!(called[&60].0, "f", "seed {seed}");
+        assert!(called.values().any(|(_, version)| version.as_deref() == Some("7")), "seed {seed}");
+        assert_eq!(called[&200], ("g".to_owned(), None), "seed {seed}");
+        assert!(!bed.documents(ENV, CHANGES)[0].contains_key("handover"), "seed {seed}");
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn no_change_is_missed_or_out_of_order_whoever_leads() {
     for seed in 0..8 {

@@ -81,7 +81,7 @@ impl RestoredTrigger {
 
     /// The ids of the stored outcomes of all attempts to deliver the change at `position` begin with this.
     pub fn outcome_prefix(&self, position: Position) -> String {
-        let (function, trigger) = (&self.record.function, &self.record.trigger.name);
+        let (function, trigger) = (self.record.function_at(position), &self.record.trigger.name);
         format!("system/{function}/change:{function}:{trigger}:{}:", place::text(position))
     }
 
