@@ -9,6 +9,7 @@ const { readFileSync } = require('node:fs');
 const http = require('node:http');
 const http2 = require('node:http2');
 const net = require('node:net');
+const path = require('node:path');
 const { after, before, test } = require('node:test');
 const tls = require('node:tls');
 const { write } = require('../lib/programs');
@@ -160,4 +161,37 @@ test('a call that can use a running thread is marked before its handler', async 
   await call({ way: 'lastingThread', key: newKey() });
   assert.equal((await call({ way: 'nothing', key: newKey() })).outcome, 'result');
   assert.equal((await call({ way: 'nothing', key: newKey('refused') })).outcome, 'threw');
+});
+
+test('a call that can use a native module is marked before its handler, or before it loads the module', async (t) => {
+  const load = `require(${JSON.stringify(path.join(process.env.YUNBASE_FUNCTIONS_DIR || __dirname, 'node_modules/bcrypt'))})`;
+  for (const isLazy of [false, true]) {
+    const call = await start(t, false, 1, `${isLazy ? '' : load}; exports.main = async ({ loads }) => void (loads && ${load});`);
+    const outcome = async (event) => (await call(event)).outcome;
+    assert.equal(await outcome({ key: newKey('refused') }), isLazy ? 'result' : 'threw');
+    assert.equal(await outcome({ key: newKey('refused'), loads: true }), 'threw');
+    assert.equal(await outcome({ key: newKey(), loads: true }), 'result');
+    assert.equal(await outcome({ key: newKey('refused') }), 'threw');
+  }
+});
+
+test('a timer or promise that a module has started never runs what one user has queued as another user', async (t) => {
+  const loops = ['setInterval(flush, 1)', "(async () => { for (;;) flush(await require('timers/promises').setTimeout(1)); })()"];
+  for (const [isShared, loop] of [false, true].flatMap((isShared) => loops.map((loop) => [isShared, loop]))) {
+    const call = await start(t, isShared, 1, `
+      const [queue, seen] = [[], []];
+      const flush = () => queue.length > 1 && queue.splice(0).forEach((job) => job());
+      ${loop};
+      exports.main = async ({ waits }) => {
+        const done = new Promise((resolve) => queue.push(() => resolve(seen.push(process.env.WX_OPENID ?? null))));
+        if (waits) await done;
+        return [process.env.WX_OPENID, ...seen.splice(0)];
+      };`);
+    const second = async (...users) => {
+      await call({ openid: users[0] });
+      return (await call({ openid: users[1], waits: true })).value;
+    };
+    assert.deepEqual(await second('ann', 'ann'), ['ann', 'ann', 'ann'], loop);
+    assert.deepEqual(await second('ann', 'bob'), ['bob', null, null], loop);
+  }
 });

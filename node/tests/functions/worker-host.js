@@ -47,7 +47,7 @@ class Host extends EventEmitter {
   }
 
   /**
-   * Gives the worker a function, and returns what calls it. The key of a call is `fn-` and the member `key` of its event.
+   * Gives the worker a function, and returns what calls it. The key of a call is `fn-` and the member `key` of its event, and its user is the member `openid`.
    * @param {string} source
    * @returns {Promise<(event?: any) => Promise<{outcome: string, value: any}>>}
    */
@@ -62,7 +62,7 @@ class Host extends EventEmitter {
       await once(this, 'loaded');
     }
     return async (event = {}) => {
-      const [id, identity, head] = [++this.#calls, JSON.stringify({ TENCENTCLOUD_SECRETID: `fn-${event.key}` }), Buffer.alloc(13)];
+      const [id, identity, head] = [++this.#calls, JSON.stringify({ TENCENTCLOUD_SECRETID: `fn-${event.key}`, WX_OPENID: event.openid }), Buffer.alloc(13)];
       head.writeUInt32LE(version, 0);
       head.writeUInt32LE(identity.length, 5);
       head.writeUInt32LE('{}'.length, 9);

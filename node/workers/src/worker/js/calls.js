@@ -25,6 +25,8 @@ function newScope(concurrency, timeoutMs, variables) {
     timeLimitMs: timeoutMs,
     /** The call that began last. With one call at a time, the scope belongs to it (`holds.js`). */
     latest: undefined,
+    /** Its calls have not all had the same user. */
+    hasSeveralUsers: false,
     connections: new Map(),
     variables,
     /** Requests that are in progress on the channel. */
@@ -63,7 +65,7 @@ function current() {
   let call = context.withoutUserOf ?? context;
   const { scope } = call;
   if (scope.isEnded) return undefined;
-  // Some packages lose track of who called. With one call at a time there is no doubt.
+  // Some packages lose track of who called. With one call at a time, they get the log and the key of the latest.
   if (call === scope.outside) call = scope.isOneAtATime ? scope.latest : undefined;
   return call?.isOver && uptimeMs() >= call.until ? undefined : call;
 }
@@ -90,9 +92,15 @@ function withoutUser({ YUNBASE_KEY_WITHOUT_CALLER: key = '.', ...identity }) {
   return { ...kept, TENCENTCLOUD_SECRETID, TENCENTCLOUD_SECRETKEY, TCB_SOURCE: 'wx_unknown' };
 }
 
+/** Whether the running code may be working for an earlier user. What no call has started may run whatever any call has queued. */
+function isUserInDoubt() {
+  const running = context();
+  return running.withoutUserOf !== undefined || (running === running.scope.outside && running.scope.hasSeveralUsers);
+}
+
 /** The variables of the current call, as the running code may see them. */
 function identityOf(call) {
-  if (storage.getStore()?.withoutUserOf !== call) return call.identity;
+  if (!isUserInDoubt()) return call.identity;
   return (call.identityWithoutUser ??= withoutUser(call.identity));
 }
 
@@ -101,6 +109,9 @@ function run(call, body) {
   const scope = (call.scope ??= ownScope);
   call.until = uptimeMs() + scope.timeLimitMs;
   call.isFirst = scope.latest === undefined;
+  // Noted now, because a function may overwrite the variables.
+  call.user = `${call.identity.WX_OPENID} ${call.identity.TCB_UUID} ${call.identity.YUNBASE_PRIVILEGED_CALL}`;
+  scope.hasSeveralUsers ||= !call.isFirst && scope.latest.user !== call.user;
   scope.latest = call;
   scope.open.add(call);
   call.hasOverlapped = scope.open.size > 1;
@@ -174,6 +185,6 @@ Object.defineProperty(process, 'env', {
 });
 
 module.exports = {
-  start, newScope, ownScope, instance, within, context, current, identityOf, withoutUserOf, runIn, enter, run, end, uptimeMs,
+  start, newScope, ownScope, instance, within, context, current, identityOf, isUserInDoubt, withoutUserOf, runIn, enter, run, end, uptimeMs,
   running: () => [...ownScope.open], isIdle: () => openCount === 0,
 };

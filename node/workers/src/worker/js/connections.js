@@ -83,8 +83,7 @@ const workOf = (connection, state, scope) => (call, now) => {
 
 /** The running code opens a connection or sends a message. @param {any} connection */
 function use(connection) {
-  const context = calls.context();
-  const { scope } = context;
+  const { scope } = calls.context();
   const known = states.get(connection);
   /** @type {State} */
   const state = known ?? { scope, follower: scope.isOneAtATime && connection instanceof Socket ? undefined : null, estimate: new Estimate(scope.timeLimitMs) };
@@ -93,7 +92,7 @@ function use(connection) {
   if (scope.isOneAtATime && scope.timeLimitMs > 0 && !scope.connections.has(connection)) scope.connections.set(connection, workOf(connection, state, scope));
   if (state.follower?.isBusy() === false) state.sender = undefined;
   if (isInEndless() || scope.latest === undefined) return state;
-  const call = context.withoutUserOf ? undefined : calls.current();
+  const call = calls.isUserInDoubt() ? undefined : calls.current();
   state.sender = call && (state.sender === undefined || state.sender === call) ? call : null;
   state.estimate.noteUse(call);
   return state;

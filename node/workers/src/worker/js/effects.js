@@ -40,6 +40,8 @@ const connected = new WeakMap();
 const awaited = new WeakMap();
 /** @type {Set<object>} The child processes and threads that are running. */
 const helpers = new Set();
+/** A native module cannot be unloaded. */
+let hasNativeModule = false;
 
 /** @param {Call | undefined} call @returns {call is Call} */
 const needsMark = (call) => call !== undefined && !call.isMarked && !call.scope.isEnded && startsWith(call.keyId ?? '', 'fn-');
@@ -181,9 +183,11 @@ function holdHttp2() {
   });
 }
 
-/** Starting a process or a thread cannot be put off, so another process asks for the mark while this one is blocked. */
-function markNow() {
-  const call = calls.current();
+/**
+ * Starting a process or a thread cannot be put off, so another process asks for the mark while this one is blocked.
+ * @param {Call | undefined} call
+ */
+function markNow(call) {
   if (!needsMark(call)) return;
   const options = { host: '127.0.0.1', port: gatewayPort, method: 'POST', path: MARK_PATH, headers: { authorization: `Bearer ${call.keyId}` } };
   const input = `require('http').request(${JSON.stringify(options)}, (response) => response.pipe(process.stdout)).end()`;
@@ -199,7 +203,7 @@ function noteHelper(helper) {
 
 /** What child processes and threads send cannot be seen, so using one counts as an effect. */
 function markForHelpers() {
-  children.beforeStart(markNow);
+  children.beforeStart(() => markNow(calls.current()));
   wrap(ChildProcess.prototype, 'spawn', (child, proceed) => {
     const outcome = proceed();
     if (child.pid !== undefined) noteHelper(child);
@@ -208,14 +212,23 @@ function markForHelpers() {
   process.on('worker', noteHelper);
 }
 
+/** Neither can what a native module sends. The calls that are running while it is loaded may all go on to use it. */
+function markForNativeModules() {
+  wrap(process, 'dlopen', (_, proceed) => {
+    possibleSenders().forEach(markNow);
+    proceed();
+    hasNativeModule = true;
+  });
+}
+
 /**
- * Runs a call's handler. A child process or a thread that is already running may work for it, so then the mark comes first.
+ * Runs a call's handler. A native module, or a child process or thread that is already running, may work for it, so then the mark comes first.
  * @param {Call} call
  * @param {() => void} handler
  * @param {(error: Error) => void} fail
  */
 function begin(call, handler, fail) {
-  if (helpers.size > 0 && needsMark(call)) mark(call).then(handler, fail);
+  if ((hasNativeModule || helpers.size > 0) && needsMark(call)) mark(call).then(handler, fail);
   else handler();
 }
 
@@ -227,6 +240,7 @@ function start(settings) {
   holdDatagrams();
   holdHttp2();
   markForHelpers();
+  markForNativeModules();
 }
 
 module.exports = { begin, start };
