@@ -23,8 +23,6 @@ use crate::error::Result;
 use crate::records::{OrderKey, REFUNDS, RefundNumbers};
 use crate::{Context, Wechat};
 
-/// Covers a retry by hand on the next morning. A later request is taken for a further refund.
-const RETRY_MS_MAX: i64 = 86_400_000;
 /// How long after a query the app is taken to store its result.
 const STORING_MS_MAX: i64 = 60_000;
 /// A concurrent request withdraws with three writes. It gets a second, because a function has three by default.
@@ -94,7 +92,7 @@ impl Wechat {
         key: &OrderKey,
         arguments: &Arguments,
     ) -> Result<Vec<RefundNumbers>> {
-        let (id, now_ms) = (RefundNumbers::id_of(key), self.clock.now_unix_ms());
+        let id = RefundNumbers::id_of(key);
         let own: Option<RefundNumbers> = self.collection(context, REFUNDS).get(&id).await?;
         // Repeating a refund that WeChat Pay has made pays nothing. Any other stored request may itself be a duplicate,
         // whose node died before it could refuse it.
@@ -105,7 +103,7 @@ impl Wechat {
             "mch_id": &key.mch_id,
             "fen": key.fen,
             "$or": [
-                { "unanswered_at_ms": { "$gt": now_ms - RETRY_MS_MAX } },
+                { "unanswered_at_ms": { "$exists": true } },
                 { "run": { "$exists": true, "$ne": own_run(&context.env) } },
             ],
         };

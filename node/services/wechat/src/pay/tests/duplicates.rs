@@ -187,16 +187,17 @@ async fn a_missing_refund_blocks_until_its_last_request_cannot_arrive() {
 }
 
 #[tokio::test]
-async fn a_refund_blocks_for_a_day_unless_it_is_closed() {
+async fn a_refund_blocks_until_it_is_answered_or_closed() {
     let shop = Shop::with_paid_order().await;
     shop.lose(&request("r1")).await;
     shop.respond(200, refund("r1", "CLOSED"));
     shop.assert_sent(&request("r2")).await;
 
-    shop.database.pass(DAY_MS - 1);
+    shop.database.pass(30 * DAY_MS);
     shop.respond(200, refund("r1", "ABNORMAL"));
     shop.assert_refused(&request("r3"), "r1", MADE).await;
-    shop.database.pass(1);
+    shop.respond(200, refund("r1", "SUCCESS"));
+    shop.call("queryRefund", &json!({ "out_refund_no": "r1" })).await;
     shop.assert_sent(&request("r3")).await;
 }
 
