@@ -104,7 +104,9 @@ impl Auth {
         // A rotation withdraws the first key, and must revoke these tokens too.
         let keys = self.published_keys(&scope.env);
         let is_rotated = keys.first().is_some_and(|key| key.number > 1);
-        let Some(claims) = unproven(token).filter(|_| !is_rotated) else {
+        // A copy's sessions know the tokens of the original. One for this name is therefore from an earlier environment.
+        let is_copy = self.map.lifecycle().restored.get(&scope.env).is_some_and(|last| last.has_copied_sessions);
+        let Some(claims) = unproven(token).filter(|_| !is_rotated && !is_copy) else {
             return Ok(None);
         };
         let session: Option<bson::Document> = self.store.get(scope, SESSIONS, &claims.sid).await?;

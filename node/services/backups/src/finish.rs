@@ -12,7 +12,7 @@ use tonic::Status;
 use yunbase_auth::owners::Hold;
 use yunbase_base::call::{Failure, KeyDirectory as _, Retry};
 use yunbase_base::clock::now_ms;
-use yunbase_base::cluster::lifecycle::{DELETED, FinishedRestore, OpenRestore, RESTORED, RESTORES};
+use yunbase_base::cluster::lifecycle::{DELETED, Deletion, FinishedRestore, OpenRestore, RESTORED, RESTORES};
 use yunbase_base::cluster::records::{ENVIRONMENTS, EnvRecord};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::{POLICIES, Policy, Preset};
@@ -193,6 +193,9 @@ impl LocalCluster {
             if is_new || source != env || !self.is_same_history(env, settings).await {
                 finished.lacks_refunds_before_ms = Some(finished.at_ms);
             }
+            if is_new || settings.cluster_id != self.cluster_id() {
+                finished.has_copied_sessions = source != env;
+            }
             let secrets = SecretBox::of_cluster(self.map.clone());
             finished.secret_key = Some(secrets.stored_key(env, &settings.secret_key)?);
             self.import_settings((source, env), is_new.then_some(finished.at_ms), settings.clone(), changes).await?;
@@ -242,8 +245,13 @@ impl LocalCluster {
         let descends = settings.map(|settings| self.descends_from(&area.env, settings));
         let descends = descends.transpose()?.unwrap_or(true);
         // An environment that lacks a collection gets the backup's. It must not get back credentials that it has revoked.
-        let has_revoked =
-            self.map.has_env(&area.env) && settings.is_some_and(|one| descends || one.cluster_id == self.cluster_id());
+        // A purge has revoked them all, and nothing shows any longer which had been revoked since the backup.
+        let is_own = settings.is_some_and(|one| one.cluster_id == self.cluster_id());
+        let is_purged = self.map.lifecycle().deleted.get(source).is_some_and(|one| one.state != Deletion::Retained);
+        let has_revoked = match self.map.has_env(&area.env) {
+            true => is_own || (descends && settings.is_some()),
+            false => is_own && is_purged,
+        };
         for row in state::of_environments() {
             if row.is_kept() && (descends || row.restore != Restore::KeepSecret) && !unmerged.contains(&row.name) {
                 keep.push(row.name);

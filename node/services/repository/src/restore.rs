@@ -351,7 +351,7 @@ impl Restore {
 
     async fn finish(&self, steps: u64) -> Result<()> {
         if self.chain.env != CLUSTER {
-            if self.notes.iter().any(|note| note.kind == notes::OLD_CREDENTIALS) {
+            if Box::pin(self.lacks_original()).await? {
                 Box::pin(self.revoke_in_area()).await?;
             }
             Box::pin(self.update_secrets_in_area()).await?;

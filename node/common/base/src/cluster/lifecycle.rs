@@ -113,6 +113,9 @@ pub struct FinishedRestore {
     /// When it last got the records of payments from a backup, which lacks the refunds made elsewhere since.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lacks_refunds_before_ms: Option<i64>,
+    /// Whether its sessions came from an environment of another name.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_copied_sessions: bool,
 }
 
 /// This node's view of those records.

@@ -58,7 +58,7 @@ fn limited_note(kind: &str, text: &str, mut subjects: Vec<String>, limit: usize)
 pub(super) struct Settings {
     policy: PolicyRecord,
     #[serde(default)]
-    origin: String,
+    pub(super) origin: String,
     /// In those of [`CLUSTER`], unless release 0.2.0 wrote them.
     pub(super) environments: Option<Vec<String>>,
     #[serde(default)]

@@ -1,4 +1,4 @@
-//! Applies the revocations from after the restored moment that only the repository knows, because the cluster has been lost.
+//! Applies the revocations from after the restored moment that only the repository knows, because the original is lost or purged.
 //!
 //! The end of the backup's timeline stands in for the present. No access that it has added is taken, because the moment may have
 //! been chosen to precede a break-in.
@@ -14,7 +14,7 @@ use yunbase_docdb_core::manage::restore_area;
 
 use super::bans::{Returning, records_of_ban};
 use super::losses::Losses;
-use super::notes::{USERS, documents_of, text_of};
+use super::notes::{OLD_CREDENTIALS, Settings, USERS, documents_of, text_of};
 use super::{Restore, settings_at};
 use crate::chain::Chain;
 use crate::error::Result;
@@ -199,6 +199,20 @@ impl Restore {
         let chains = Inventory::read(&own.repository, &own.env).await?.chains;
         let end = timeline::ends(&chains).into_iter().find(|end| end.shares_timeline(own));
         Ok(end.unwrap_or(own).clone())
+    }
+
+    /// Whether the cluster cannot know what the original has revoked. After a purge, a successor may have its name, and a copy
+    /// that is replaced knows only its own revocations.
+    pub(super) async fn lacks_original(&self) -> Result<bool> {
+        if self.notes.iter().any(|note| note.kind == OLD_CREDENTIALS) {
+            return Ok(true);
+        }
+        let origin = Settings::decode(&self.settings).origin;
+        if origin.is_empty() || !self.collections.contains_key(USERS) {
+            return Ok(false);
+        }
+        let live = self.cluster.history(&self.chain.env, &[]).await?;
+        Ok(live.deletion != "retained" && live.origin != origin)
     }
 
     pub(super) async fn revoke_in_settings(&mut self) -> Result<()> {
