@@ -14,7 +14,7 @@
 //! | the pages of a walk through all documents | `page` |
 //! | finding what an undo would write, and writing it | `plan`, `trail`, `arrays`, `revert`, `undo` |
 //! | what a payment has led to, and what going back would take from it | `effects`, `reversal` |
-//! | the budget of days and bytes; erasure | `trim`, `erasure` |
+//! | the budget of days and bytes; erasure | `trim`, `erasure`, `person` |
 
 mod answer;
 mod arrays;
@@ -25,6 +25,7 @@ mod layout;
 mod list;
 mod page;
 mod parts;
+mod person;
 mod plan;
 mod record;
 mod reversal;
@@ -51,8 +52,9 @@ use serde_bytes::ByteBuf;
 
 pub use self::answer::Answer;
 pub use self::effects::{CAUSES_LEVEL, Cause, Effects, Trace, Write};
-pub use self::erasure::{Erased, Person, Traces};
+pub use self::erasure::{Erased, Traces};
 pub use self::list::{DocumentChange, DocumentChanges, Operation, Operations, Order, Search};
+pub use self::person::Person;
 pub use self::plan::{Basis, Candidate, Plan, Selection, Undo};
 pub(crate) use self::record::{Recorder, begin, begin_all};
 pub use self::reversal::{Extent, Reversal, ReversedChange, ReversedDocument, word};

@@ -9,7 +9,7 @@ use bson::{Bson, Document, doc};
 use serde::{Deserialize, Serialize};
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
-use yunbase_auth::{Auth, Reason};
+use yunbase_auth::{Auth, Contact, Reason};
 use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, Retry, is_system};
 use yunbase_base::clock::now_ms;
@@ -33,7 +33,7 @@ const MESSAGE_BYTES_MAX: usize = 64 << 10;
 /// Triggers that a response names.
 const TRIGGERS_MAX: usize = 100;
 /// Fields of system documents that an export omits, besides hashes and binary ones.
-const UNEXPORTED: [&str; 2] = ["password", "content"];
+const UNEXPORTED: [&str; 3] = ["password", "content", "address_hashes"];
 
 /// The service.
 #[derive(Clone)]
@@ -139,6 +139,11 @@ impl PersonalDataService {
             known.sort_unstable();
             known.dedup();
         }
+        let addresses = match &uid {
+            Some(uid) => auth.addresses_of(&within, uid).await?,
+            None => Vec::from_iter(Contact::parse(id).ok()),
+        };
+        erasure.add_addresses(&addresses);
         Ok(Person { uid, is_disabled, erasure })
     }
 
@@ -251,6 +256,9 @@ impl PersonalDataService {
             erasure.apply_with_history(store, &holding).await?;
         }
         erasure.is_done = true;
+        if erasure.remove.is_empty() {
+            erasure.address_hashes.clear();
+        }
         save(&erasure).await?;
 
         let uids = &erasure.subject.uids;

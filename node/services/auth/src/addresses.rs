@@ -51,6 +51,20 @@ fn former(identities: &[IdentityRecord]) -> Vec<(&str, i64)> {
 }
 
 impl Auth {
+    /// The addresses of a user, with the former ones that no other user has taken.
+    pub async fn addresses_of(&self, scope: &Scope, uid: &str) -> AuthResult<Vec<Contact>> {
+        let identities = self.identities(scope, uid).await?;
+        let mut addresses: Vec<Contact> = present(&identities).into_iter().map(|(address, _)| address).collect();
+        for (text, _) in former(&identities) {
+            if let Ok(address) = Contact::parse(text)
+                && self.user_by(scope, &Identity::Contact(address.clone())).await?.is_none()
+            {
+                addresses.push(address);
+            }
+        }
+        Ok(addresses)
+    }
+
     /// Makes `contact` the user's address of its kind. Returns the addresses that the user had before, or `None` if `contact`
     /// belongs to another user.
     pub(crate) async fn replace_address(

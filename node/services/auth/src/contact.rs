@@ -79,6 +79,14 @@ impl Contact {
         }
     }
 
+    /// The forms in which documents may have it, without separators. Most apps leave out the calling code.
+    pub fn spellings(&self) -> Vec<String> {
+        match self {
+            Self::Email(address) => vec![address.clone()],
+            Self::Phone { country, number } => vec![number.clone(), format!("{country}{number}")],
+        }
+    }
+
     /// The `_id` of its identity.
     pub(crate) fn id(&self) -> String {
         match self {

@@ -42,6 +42,9 @@ impl LocalCluster {
         for holding in &holdings {
             erasure.apply(&store, holding).await?;
         }
+        if is_whole && erasure.remove.is_empty() {
+            erasure.address_hashes.clear();
+        }
         if !is_whole {
             // In the other collections, an openid of the restored moment may be another's.
             erasure.subject = first;

@@ -36,6 +36,9 @@ pub struct Erasure {
     /// The collections in which it also removes the documents that name the person in another field.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remove: Vec<String>,
+    /// Hashes of the person's addresses. A finished erasure has them only if a restore must search the collections of `remove`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub address_hashes: Vec<String>,
     /// If it keeps any: the app's other collections at the time.
     #[serde(default)]
     pub others: Vec<String>,

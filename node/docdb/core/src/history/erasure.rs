@@ -1,15 +1,14 @@
 //! Removes a person from a history, after an erasure has removed or detached her documents.
 //!
-//! Each document that was hers then has a change by which it ceased to be. That change and all earlier ones are emptied, so a
-//! revision needs no owner of its own.
+//! Each document that was hers or named her then has a change by which that ended. That change and all earlier ones are emptied,
+//! so a revision needs no owner of its own.
 
-use bson::{RawBsonRef, RawDocument};
 use serde::{Deserialize, Serialize};
 use serde_bytes::{ByteBuf, Bytes};
 
-use super::Kind;
 use super::layout::{self, FAMILY, Revision};
 use super::page::{Effort, Start};
+use super::person::Person;
 use crate::catalog::Collection;
 use crate::draft::Draft;
 use crate::error::Result;
@@ -18,18 +17,6 @@ use crate::kv::{Direction, StorageResult};
 use crate::limits::INDEX_STEP_DOCUMENTS_MAX;
 use crate::query::EMPTY_DOCUMENT;
 use crate::read::Snapshot;
-
-/// An id of this length, such as an openid or a uid, is part of no other text by chance.
-const DISTINCT_ID_BYTES_MIN: usize = 20;
-
-/// Whose changes to find.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Person {
-    /// Her user ids and openids.
-    pub ids: Vec<String>,
-    /// The fields that say whose a document is. A removed document counts as hers if it names her anywhere.
-    pub owner_fields: Vec<String>,
-}
 
 /// Changes of one document that are to be emptied.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,36 +35,12 @@ pub struct Traces {
 }
 
 impl Person {
-    /// The path of the first field of `document` that has one of her ids in its name or its value, at any depth.
-    pub fn named_at(&self, document: &RawDocument) -> Option<String> {
-        document.iter().flatten().find_map(|(name, value)| match self.is_in(name.as_str()) {
-            true => Some(name.as_str().to_owned()),
-            false => self.named_below(value).map(|below| format!("{}{below}", name.as_str())),
-        })
-    }
-
-    /// Likewise for a value. The path is empty or begins with a dot, and has no positions.
-    fn named_below(&self, value: RawBsonRef<'_>) -> Option<String> {
-        match value {
-            RawBsonRef::String(text) => self.is_in(text).then(String::new),
-            RawBsonRef::Document(inner) => self.named_at(inner).map(|path| format!(".{path}")),
-            RawBsonRef::Array(items) => items.into_iter().flatten().find_map(|item| self.named_below(item)),
-            _ => None,
-        }
-    }
-
-    fn is_in(&self, text: &str) -> bool {
-        self.ids.iter().any(|id| text == id || (id.len() >= DISTINCT_ID_BYTES_MIN && text.contains(id.as_str())))
-    }
-
-    /// Whether the document ceased to be hers.
+    /// Whether the document ceased to be hers, or to name her.
     fn loses(&self, revision: &Revision<'_>) -> StorageResult<bool> {
-        let (before, _) = revision.parts()?;
-        if revision.kind == Kind::Remove {
-            return Ok(self.named_at(before).is_some());
-        }
+        let (before, after) = revision.parts()?;
         let mut owners = self.owner_fields.iter().filter_map(|field| before.get_str(field).ok());
-        Ok(owners.any(|owner| self.ids.iter().any(|id| id == owner)))
+        let was_hers = owners.any(|owner| self.ids.iter().any(|id| id == owner));
+        Ok(was_hers || (self.named_at(before).is_some() && self.named_at(after).is_none()))
     }
 }
 
@@ -160,27 +123,4 @@ pub(super) fn apply(draft: &mut Draft<'_>, collection: CollectionId, documents: 
         }
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use bson::rawdoc;
-
-    use super::*;
-
-    #[test]
-    fn a_person_is_found_in_every_field() {
-        const OPENID: &str = "oTestOnly-0123456789_abcdefg";
-        let person = Person { ids: vec![OPENID.to_owned(), "o-7".to_owned()], owner_fields: Vec::new() };
-        for (document, path) in [
-            (rawdoc! { "_id": OPENID }, Some("_id")),
-            (rawdoc! { "_id": format!("{OPENID}_2026") }, Some("_id")),
-            (rawdoc! { "street": "Tea Road", "buyer": "o-7" }, Some("buyer")),
-            (rawdoc! { "seats": [{ "by": "o-8" }, { "by": ["o-7"] }] }, Some("seats.by")),
-            (rawdoc! { "likes": { "o-7": true } }, Some("likes.o-7")),
-            (rawdoc! { "buyer": "o-70", "n": 7 }, None),
-        ] {
-            assert_eq!(person.named_at(&document).as_deref(), path);
-        }
-    }
 }

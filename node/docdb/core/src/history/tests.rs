@@ -434,6 +434,17 @@ fn an_erasure_leaves_nothing_to_show_or_revive() {
 }
 
 #[test]
+fn an_erasure_empties_the_changes_of_a_document_that_no_longer_names_her() {
+    let shop = Shop::with(&[0, 1].map(|id| doc! { "_id": id, "buyers": ["ann"], "street": "old" }));
+    shop.write(1, update(&doc! {}, &doc! { "$set": { "street": "new" } })).unwrap();
+    shop.set(2, 0, &doc! { "$set": { "buyers": ["bob"] } });
+    shop.set(3, 1, &doc! { "$set": { "buyers": ["ann", "bob"] } });
+    shop.set(4, 0, &doc! { "$set": { "street": "of bob" } });
+    shop.forget("ann");
+    assert_eq!((shop.changes_of(0).len(), shop.changes_of(1).len()), (1, 3));
+}
+
+#[test]
 fn a_history_follows_its_collection_and_not_its_name() {
     let shop = Shop::with(&goods(1));
     shop.set(1, 0, &doc! { "$set": { "price": 1 } });

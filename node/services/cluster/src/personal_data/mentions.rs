@@ -3,6 +3,7 @@
 //! No query searches every field, so the documents are read.
 
 use bson::{Bson, RawDocumentBuf, doc};
+use yunbase_auth::Contact;
 use yunbase_base::call::{Failure, ReadLevel, malformed};
 use yunbase_base::system_store::{SystemStore, or_empty, raw};
 use yunbase_docdb_core::history::Person;
@@ -17,16 +18,24 @@ const PAGE_DOCUMENTS: u64 = 1000;
 pub struct Mention {
     /// Its `_id`.
     pub id: Bson,
-    /// The first field that has one of the person's ids.
+    /// The first field that has one of the person's ids or addresses.
     pub path: String,
     /// All of it.
     pub document: RawDocumentBuf,
 }
 
 impl Erasure {
+    /// Makes the search find these addresses too.
+    pub fn add_addresses(&mut self, addresses: &[Contact]) {
+        let spellings = addresses.iter().flat_map(Contact::spellings);
+        self.address_hashes.extend(spellings.map(|text| Person::hash_of(&text)));
+        self.address_hashes.sort_unstable();
+        self.address_hashes.dedup();
+    }
+
     pub(super) fn person(&self) -> Person {
         Person {
-            ids: [&self.subject.owners[..], &self.subject.uids[..]].concat(),
+            ids: [&self.subject.owners[..], &self.subject.uids[..], &self.address_hashes[..]].concat(),
             owner_fields: vec!["_openid".to_owned()],
         }
     }
