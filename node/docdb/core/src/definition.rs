@@ -14,6 +14,7 @@ use crate::draft::Draft;
 use crate::error::{Error, Result};
 use crate::kv::{StorageError, StorageResult};
 use crate::op::{IndexField, IndexOptions, IndexSpec, Op, ValidationLevel};
+pub use crate::owner_index::is_definition as is_built_in_index;
 use crate::read::{index_document, raw};
 use crate::state::State;
 use crate::statistics;

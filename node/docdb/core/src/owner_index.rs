@@ -21,7 +21,8 @@ fn definition() -> (IndexSpec, IndexOptions) {
     (spec, options)
 }
 
-fn is_definition(spec: &IndexSpec, options: &IndexOptions) -> bool {
+/// Whether these are the settings of the built-in index.
+pub fn is_definition(spec: &IndexSpec, options: &IndexOptions) -> bool {
     spec.name == NAME && options.sparse && {
         let (own_spec, own_options) = definition();
         *spec == own_spec && *options == own_options

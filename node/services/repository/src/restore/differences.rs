@@ -63,14 +63,14 @@ fn compare<T: PartialEq>(present: &Settings<T>, restored: &Settings<T>) -> Vec<R
     notes.collect()
 }
 
-/// Adds the declared indexes and the schema of a collection. Automatic indexes change no answer, and are left out.
+/// Adds the declared indexes and the schema of a collection. Built-in and automatic indexes change no answer, and are left out.
 fn add_definition(settings: &mut Settings<Op>, collection: &str, described: &[u8]) {
     // The restore itself reports a definition that it cannot apply.
     let described = RawDocument::from_bytes(described).ok();
     let ops = described.and_then(|one| definition::operations(collection, one).ok());
     for op in ops.into_iter().flatten() {
         let (key, detail) = match &op {
-            Op::CreateIndexWith { index, options, .. } => {
+            Op::CreateIndexWith { index, options, .. } if !definition::is_built_in_index(index, options) => {
                 let mut words: Vec<&str> = index.fields.iter().map(|one| &*one.path).collect();
                 words.extend(index.unique.then_some("UNIQUE"));
                 words.extend(options.expire_after_seconds.map(|_| "TTL"));
@@ -213,5 +213,23 @@ impl Restore {
             }
         }
         Ok(compare(&before, &after))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bson::rawdoc;
+
+    use super::*;
+
+    #[test]
+    fn an_index_on_the_owner_is_compared_only_if_it_is_declared() {
+        for (is_unique, expected) in [(false, 0), (true, 1)] {
+            let fields = bson::rawbson!([{ "path": "_openid", "direction": 1 }]);
+            let index = rawdoc! { "name": "_openid_1", "fields": fields, "unique": is_unique, "sparse": true, "state": "ready" };
+            let mut settings = Settings::new();
+            add_definition(&mut settings, "goods", rawdoc! { "indexes": [index] }.as_bytes());
+            assert_eq!(settings.len(), expected);
+        }
     }
 }
