@@ -18,6 +18,7 @@ use yunbase_base::scan_threads::ScanThreads;
 use yunbase_base::spill::SpillFolder;
 use yunbase_consensus::{Admission, Group, GroupId, GroupStatus, Leadership, NodeId, ProposeError, ReadError};
 use yunbase_docdb_core::command::{CommandReply, decode_reply, open_portable_session};
+use yunbase_docdb_core::history::Author;
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::urgency::Urgency;
 use yunbase_docdb_core::{Database, limits};
@@ -275,7 +276,11 @@ impl GroupRuntime {
             }
             Err(ProposeError::DiskFull) => {
                 let reserve = Reserve(self.disk_reserve_bytes.load(Ordering::Relaxed));
-                Attempt::Done(Err(disk_full(self.recorder.disk_free_bytes(), reserve)))
+                Attempt::Done(Err(disk_full(
+                    self.recorder.disk_free_bytes(),
+                    reserve,
+                    crate::author::current().as_deref(),
+                )))
             }
             Err(ProposeError::Stopped) => Attempt::Done(Err(stopped(self.id()))),
         }
@@ -297,7 +302,13 @@ pub(crate) fn too_late(group: GroupId, others: &str) -> Failure {
 }
 
 /// Nothing happened, and reads continue; whether a retry helps is for the operator.
-fn disk_full(free_bytes: u64, reserve: Reserve) -> Failure {
+///
+/// Only an operator or a key is told the figures. The errors of a function, and of the node's own writes, can reach an end user.
+fn disk_full(free_bytes: u64, reserve: Reserve, author: Option<&Author>) -> Failure {
+    if !author.is_some_and(|author| author.origin.starts_with("operator:") || author.origin.starts_with("key:")) {
+        let message = "the disk is nearly full, so this write is refused; reads are not affected";
+        return Failure::new(RESOURCE_INSUFFICIENT, message, Retry::Safe);
+    }
     let (free, needed) = (free_bytes >> 20, reserve.resume_bytes().div_ceil(1 << 20));
     Failure::new(
         RESOURCE_INSUFFICIENT,
@@ -319,6 +330,18 @@ fn stopped(group: GroupId) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_operators_and_keys_are_told_the_figures_of_a_full_disk() {
+        let has_figures =
+            |author: Option<&Author>| disk_full(60 << 20, Reserve(256 << 20), author).message.contains("MiB");
+        for (origin, expected) in
+            [("operator:lin", true), ("key:AKID", true), ("user:u1", false), ("function:pay", false)]
+        {
+            assert_eq!(has_figures(Some(&Author::new(origin.to_owned(), b"request"))), expected, "{origin}");
+        }
+        assert!(!has_figures(None));
+    }
 
     #[tokio::test]
     async fn nobody_waits_for_a_turn_beyond_the_deadline() {

@@ -90,6 +90,7 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("file_size", "the file exceeds the limit `{setting}` of {limit} bytes; upload a smaller file"),
     ("no_room", "the {work} needs about {needed} MiB, but node {node} has {free} MiB of free disk space and must keep {kept} MiB; delete and purge data, or enlarge the disk"),
     ("room_used_up", "the {work} was stopped, because node {node} has {free} MiB of free disk space and must keep {kept} MiB; delete and purge data, or enlarge the disk"),
+    ("disk_full_brief", "the disk is nearly full, so this write is refused; reads are not affected"),
     ("disk_full", "the disk is nearly full, so this write is refused: the leader has {free} MiB free, and writes resume when it and most nodes have {needed} MiB (see `disk_reserve_mib`); delete files outside the data directory, delete and purge data, or enlarge the disk; reads are not affected"),
     // Functions.
     ("data_models", "data models are not supported; use the database API"),
