@@ -377,11 +377,7 @@ fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService
         file_links: FileLinkService::new(files.clone(), authenticator()),
         workbooks: WorkbookService::new(files, authenticator()),
         functions: services.functions.service(authenticator()),
-        workers: WorkersService {
-            map: node.map.clone(),
-            functions: services.functions.clone(),
-            authenticator: authenticator(),
-        },
+        workers: WorkersService { functions: services.functions.clone(), authenticator: authenticator() },
         insight: InsightService::new(recorder.clone(), others, map.clone(), authenticator(), now_ms),
         backups: BackupService { cluster: services.backups.clone(), authenticator: authenticator() },
         doctor: DoctorService {

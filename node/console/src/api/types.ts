@@ -1692,7 +1692,7 @@ export interface FunctionSharing {
   detail: string;
   /** The role for which `invoke_triggered` applies to it: `code_sender`. Otherwise empty. */
   closedAs: string;
-  /** Its policy setting `callers.NAME`; empty if it has declared no callers. */
+  /** Its policy setting `callers.NAME`, without the entries that a rollback or a restore withholds; empty if it has no list. */
   callers: string;
   /** Whether a payment notice or a pushed message has reached it in the last 90 days, directly or through other functions. */
   getsNotices: boolean;

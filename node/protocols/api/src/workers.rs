@@ -2,7 +2,6 @@
 
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
-use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::roles::Action;
 use yunbase_functions::{Alone, NodeFunctions};
 use yunbase_server_proto::workers_server::{Workers, WorkersServer};
@@ -12,8 +11,6 @@ use yunbase_server_proto::{FunctionSharing, ListSharingRequest, ListSharingRespo
 pub struct WorkersService {
     /// The functions of this node.
     pub functions: NodeFunctions,
-    /// The policies of the environments.
-    pub map: SharedMap,
     /// Admits callers.
     pub authenticator: Authenticator,
 }
@@ -37,14 +34,14 @@ impl Workers for WorkersService {
         let listed = listed.map_err(|failure| call.status(failure))?;
         let receivers = self.functions.notice_receivers(&call.scope).await;
         let receivers = receivers.map_err(|failure| call.status(failure))?;
-        let policy = self.map.policy(&call.scope.env).unwrap_or_default();
         let mut functions = Vec::new();
         for (name, alone) in listed {
             let is_closed = Box::pin(self.functions.is_closed_as_sender(&call.scope, &name)).await;
             let is_closed = is_closed.map_err(|failure| call.status(failure))?;
+            let callers = Box::pin(self.functions.admitted_callers(&call.scope, &name)).await;
             let (reason, detail) = alone.map(Alone::described).unwrap_or_default();
             functions.push(FunctionSharing {
-                callers: policy.callers(&name).map_or("", |list| list.0).to_owned(),
+                callers: callers.map_err(|failure| call.status(failure))?.unwrap_or_default(),
                 gets_notices: receivers.contains(&name),
                 name,
                 shared: reason.is_empty(),

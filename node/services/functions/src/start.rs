@@ -336,6 +336,11 @@ impl NodeFunctions {
         parts.is_closed_as_sender(scope, &parts.map.policy(&scope.env).unwrap_or_default(), name).await
     }
 
+    /// The list of callers of a function, without the entries that a rollback or a restore withholds.
+    pub async fn admitted_callers(&self, scope: &Scope, name: &str) -> Result<Option<String>, Failure> {
+        self.deployer.admitted_callers(scope, name).await
+    }
+
     /// The functions that payment notices or pushed messages have reached.
     pub fn notice_receivers<'a>(&'a self, scope: &'a Scope) -> BoxFuture<'a, Result<BTreeSet<String>, Failure>> {
         Box::pin(self.calls.parts().notice_receivers(scope))

@@ -18,7 +18,7 @@ use yunbase_server_proto::{RollbackDifference, RollbackPlan};
 
 use super::{Deployer, Live, Requirement};
 use crate::access::{CallersLimit, LAST_CALLERS};
-use crate::record::{FunctionRecord, VersionConfig, VersionRecord};
+use crate::record::{FUNCTIONS, FunctionRecord, VersionConfig, VersionRecord};
 use crate::registry::{no_function, version_id};
 
 /// The field of [`History::last_variables`].
@@ -114,6 +114,12 @@ impl Deployer {
         let policy = self.0.map.policy(&scope.env).unwrap_or_default();
         let list = policy.callers(name);
         limit.and_then(|limit| limit.apply(list)).or_else(|| list.map(|list| list.0.to_owned()))
+    }
+
+    /// The list of callers that applies to the function `name` now.
+    pub(crate) async fn admitted_callers(&self, scope: &Scope, name: &str) -> Result<Option<String>, Failure> {
+        let function = self.0.store.get::<FunctionRecord>(scope, FUNCTIONS, name).await?;
+        Ok(self.callers(scope, name, function.and_then(|kept| kept.record.callers_limit).as_ref()))
     }
 
     /// The limit that `function` gets when `target` becomes its live version.

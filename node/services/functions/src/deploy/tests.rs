@@ -311,6 +311,8 @@ async fn a_rollback_withholds_the_callers_that_were_listed_for_newer_code() {
     for (number, expected) in [(1, Some("@wechat")), (1, Some("@wechat")), (2, None), (1, Some("@wechat"))] {
         kit.roll_back(number).await.unwrap();
         assert_eq!(admitted().await.as_deref(), expected, "version {number}");
+        let listed = kit.deployer.admitted_callers(&scope, NAME).await.unwrap();
+        assert_eq!(listed.as_deref(), expected.or(Some(BOTH)), "version {number}");
     }
     kit.deploy_with("repaired", false, |_| ()).await;
     assert_eq!(admitted().await, None);
