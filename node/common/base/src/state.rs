@@ -19,6 +19,8 @@ pub const BANS: &str = "_sys.bans";
 pub const ERASURES: &str = "_sys.erasures";
 /// One document for each user who was deleted, or removed by a restore.
 pub const REMOVED_USERS: &str = "_sys.removed_users";
+/// The last secrets of deleted functions, by name.
+pub const REMOVED_FUNCTIONS: &str = "_sys.removed_functions";
 /// Begins the name of the collection that holds the progress of a restore. It has no row, because no restore adopts it.
 pub const RESTORE_MARKER_PREFIX: &str = "_sys.restore.";
 

@@ -43,6 +43,7 @@ const OWNER_COLLECTIONS: &[&str] = &[
     "_sys.pay_lookups",
     "_sys.pay_notices",
     "_sys.pay_refunds",
+    "_sys.removed_functions",
     "_sys.removed_users",
     "_sys.settings",
     "_sys.transfer_jobs",

@@ -21,6 +21,7 @@ use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::lifecycle::Deletion;
 use yunbase_base::collections::SESSIONS;
+use yunbase_base::policy::Policy;
 use yunbase_base::state::{self, BANS, Backup, REMOVED_USERS, Restore};
 use yunbase_base::system_store::{Scope, raw};
 use yunbase_docdb_core::transaction::WrittenDocument;
@@ -62,6 +63,8 @@ enum Step {
     RemovedUsers(String),
     /// Gives the restored functions the secrets that they have in this environment.
     Secrets(String),
+    /// Gives the restored functions that this environment has deleted their last secrets, and limits their callers.
+    RemovedFunctions(String),
     /// Adds the bans of the original to those of its copy.
     CopyBans(String),
     /// Disables the restored users who have an identity that this environment or the area bans.
@@ -120,6 +123,8 @@ pub(super) struct Reconciliation<'a> {
     steps: Vec<Step>,
     /// False if one collection is restored.
     is_whole: bool,
+    /// That of the backup.
+    policy: Policy,
 }
 
 fn text<'a>(record: &'a Document, field: &str) -> &'a str {
@@ -152,7 +157,7 @@ impl LocalCluster {
                 steps.extend(ON_USERS.map(|pass| Step::Compare(env.clone(), pass)));
                 // Secrets under another key belong to another app, and the restored environment could not decrypt them.
                 if self.has_key_of(env, settings)? {
-                    steps.push(Step::Secrets(env.clone()));
+                    steps.extend([Step::RemovedFunctions(env.clone()), Step::Secrets(env.clone())]);
                 }
             }
             steps.extend(presents.iter().filter(|env| *env != target).cloned().map(Step::CopyBans));
@@ -181,7 +186,8 @@ impl LocalCluster {
             }
             _ => {}
         }
-        Ok(Reconciliation { cluster: self, area, steps, is_whole: settings.is_some() })
+        let policy = settings.map(|settings| Policy::from(settings.policy.clone())).unwrap_or_default();
+        Ok(Reconciliation { cluster: self, area, steps, is_whole: settings.is_some(), policy })
     }
 
     /// The collections that the environment keeps, and that may lack records of the backup because it has another history.
@@ -234,7 +240,10 @@ impl Reconciliation<'_> {
         });
         for step in &self.steps {
             let written_at = match step {
-                Step::Compare(env, Pass::RemovedIdentities) | Step::RemovedUsers(env) | Step::Secrets(env)
+                Step::Compare(env, Pass::RemovedIdentities)
+                | Step::RemovedUsers(env)
+                | Step::RemovedFunctions(env)
+                | Step::Secrets(env)
                     if Some(env) == last_env =>
                 {
                     Some("updated_at_ms")
@@ -291,6 +300,7 @@ impl Reconciliation<'_> {
             Step::Compare(env, pass) => Box::pin(self.page(env, *pass, filter, after)).await,
             Step::RemovedUsers(env) => Box::pin(self.revoke_removed(env, filter, after)).await,
             Step::Secrets(env) => Box::pin(self.keep_secrets(env, filter, after)).await,
+            Step::RemovedFunctions(env) => Box::pin(self.revoke_in_removed_functions(env, after)).await,
             Step::CopyBans(env) => Box::pin(self.copy_bans(env, filter, after)).await,
             Step::ApplyBans(env) => Box::pin(self.apply_bans(env, filter, after)).await,
             Step::RemoveUsers => Box::pin(self.remember_removed(filter, after)).await,

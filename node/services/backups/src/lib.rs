@@ -49,9 +49,10 @@ use yunbase_auth::removed_users::RemovedUser;
 use yunbase_base::call::{Execute, Failure, KeyDirectory, Retry};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::store::ClusterStore;
-use yunbase_base::state::REMOVED_USERS;
+use yunbase_base::state::{REMOVED_FUNCTIONS, REMOVED_USERS};
 use yunbase_base::system_store::{Changes, Layout, Scope, SystemStore};
 use yunbase_files::{Files, StorageError};
+use yunbase_functions::RemovedFunction;
 use yunbase_net::status::status_of;
 use yunbase_realtime::source::Sources;
 
@@ -90,6 +91,7 @@ impl LocalCluster {
     fn documents(&self) -> SystemStore {
         let layouts = Arc::new(|collection: &str| match collection {
             REMOVED_USERS => RemovedUser::layout(),
+            REMOVED_FUNCTIONS => RemovedFunction::layout(),
             _ => Layout::default(),
         });
         SystemStore::new(self.execute.clone(), self.timeout, layouts)

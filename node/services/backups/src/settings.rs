@@ -25,7 +25,7 @@ pub(super) struct Settings {
     pub(super) cluster_id: String,
     /// Permanent keys: those of the environment, or those for all environments.
     keys: Vec<KeyRecord>,
-    policy: PolicyRecord,
+    pub(super) policy: PolicyRecord,
     aliases: Vec<String>,
     /// Those of them that led to another environment. Releases up to 0.5.0 did not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]

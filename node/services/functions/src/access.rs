@@ -22,8 +22,8 @@ use yunbase_insight::traces::{CONDITION, USER_INFO};
 
 pub(crate) use self::declarations::DeployedFunctions;
 pub use self::exposure::Exposure;
-pub use self::limit::with_callers_limit;
 pub(crate) use self::limit::{CallersLimit, LAST_CALLERS};
+pub use self::limit::{with_callers_limit, with_limit_of_backup};
 pub(crate) use self::receivers::Receivers;
 pub(crate) use self::rule::Initiator;
 use self::rule::{Link, Verdict};

@@ -36,6 +36,7 @@ use crate::record::{
     CHANGES, ChangeRecord, FUNCTIONS, FunctionRecord, TIMERS, TimerRecord, VersionConfig, VersionRecord,
 };
 use crate::registry::{Registry, no_function, version_id};
+use crate::removed::RemovedFunction;
 use crate::secrets::Secrets;
 use crate::sharing::Sharing;
 use crate::{changes, timers};
@@ -218,6 +219,7 @@ impl Deployer {
         let mut commit = Changes::default();
         commit.expect_id(FUNCTIONS, name, kept);
         commit.remove(FUNCTIONS, name);
+        RemovedFunction::remember(&kept.record, self.0.clock.now_unix_ms(), &mut commit)?;
         for version in self.versions(scope, name).await? {
             commit.remove(VERSIONS, &version.id);
         }

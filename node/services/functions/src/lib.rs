@@ -39,6 +39,7 @@ mod peer_client;
 mod permissions;
 pub mod record;
 mod registry;
+mod removed;
 mod retention;
 mod runs;
 #[cfg(target_os = "linux")]
@@ -55,7 +56,7 @@ mod timers;
 mod trigger_fixture;
 mod triggers;
 
-pub use access::{Exposure, with_callers_limit};
+pub use access::{Exposure, with_callers_limit, with_limit_of_backup};
 pub use catch_up::PaymentBacklog;
 pub use changes::RestoredTrigger;
 pub use changes::position as change_log_position;
@@ -63,6 +64,7 @@ pub use deployed::Deployed;
 pub use engine::EngineOptions;
 pub use held::Held;
 pub use peer_client::PeerFunctions;
+pub use removed::RemovedFunction;
 pub use runs::CutOffCall;
 pub use service::{FunctionService, grpc_routes};
 pub use sharing::Alone;

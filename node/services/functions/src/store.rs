@@ -7,11 +7,13 @@ use yunbase_base::call::Execute;
 use yunbase_base::collections::VERSIONS;
 use yunbase_base::functions::limits::{LOG_LIFE, RUN_LIFE};
 use yunbase_base::functions::results::EXPLICIT_BYTES;
+use yunbase_base::state::REMOVED_FUNCTIONS;
 use yunbase_base::system_store::{Index, Layout, SystemStore};
 use yunbase_docdb_core::fence::UNFINISHED;
 use yunbase_docdb_core::op::IndexOptions;
 
 use crate::record::{DEAD_LETTERS, LOGS, RUNS, TIMERS};
+use crate::removed::RemovedFunction;
 
 /// For each function that WeChat's events have reached, its name and a recent time `at` which one did.
 pub(crate) const NOTICE_RECEIVERS: &str = "_sys.notice_receivers";
@@ -40,6 +42,7 @@ pub(crate) fn open(execute: Arc<dyn Execute>, timeout: Duration) -> SystemStore 
             ],
             TIMERS => vec![Index::of("by_due", &["due"])],
             DEAD_LETTERS => vec![Index::expiry("at", DEAD_LETTER_LIFE), Index::of("by_function", &["function", "at"])],
+            REMOVED_FUNCTIONS => RemovedFunction::layout().indexes,
             NOTICE_RECEIVERS => vec![Index::expiry("at", RECEIVER_LIFE)],
             _ => Vec::new(),
         },

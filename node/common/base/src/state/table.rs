@@ -50,6 +50,7 @@ pub const TABLE: &[State] = &[
     row("_sys.site_versions", Environment, Yes, RollBack, Carry, Unrelated),
 
     row("_sys.functions", Environment, Yes, RollBack, Carry, Unrelated),
+    row("_sys.removed_functions", Environment, Yes, KeepSecret, Drop, Unrelated),
     row("_sys.function_versions", Environment, Yes, RollBack, Carry, Unrelated),
     row("_sys.function_paths", Environment, Yes, RollBack, Carry, Unrelated),
     row("_sys.function_timers", Environment, Yes, Custom, Carry, Unrelated),

@@ -55,7 +55,7 @@ impl Reconciliation<'_> {
     }
 
     /// Commits to the environment that is replaced, unless the area has been cleared or adopted meanwhile.
-    async fn commit_to_present(&self, changes: Changes) -> Result<(), Failure> {
+    pub(super) async fn commit_to_present(&self, changes: Changes) -> Result<(), Failure> {
         self.cluster.write(self.area, None, vec![self.area.claim()]).await?;
         match self.cluster.documents().commit(&scope(&self.area.env), changes).await? {
             true => Ok(()),

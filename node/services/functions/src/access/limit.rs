@@ -3,7 +3,7 @@
 //! A callback that trusts its event lists only WeChat. Its successor may check `SOURCE` and list users too, and a rollback
 //! leaves that list as it is. The entries that the old version never had are therefore withheld until the next deploy.
 
-use bson::Document;
+use bson::{Bson, Document};
 use serde::{Deserialize, Serialize};
 use yunbase_base::policy::Policy;
 use yunbase_base::policy::callers::{Callers, USERS, USERS_ANY_EVENT, joined, without_additions};
@@ -29,9 +29,27 @@ pub fn with_callers_limit(
         return None;
     } else {
         let recorded = version.and_then(|version| version.get_str(LAST_CALLERS).ok());
-        let limit = CallersLimit::of_return(policy, restored.get_str("_id").ok()?, recorded);
-        limit.map(|CallersLimit { listed, admitted }| bson::bson!({ "listed": listed, "admitted": admitted }))
+        CallersLimit::of_return(policy, restored.get_str("_id").ok()?, recorded).map(CallersLimit::stored)
     };
+    with_limit(restored, limit)
+}
+
+/// The same for a function that has been deleted since, with its versions. The policy of the `backup` has its list.
+pub fn with_limit_of_backup(restored: &Document, backup: &Policy, policy: &Policy) -> Option<Document> {
+    let name = restored.get_str("_id").ok()?;
+    // Without a present list, that of the backup returns.
+    let listed = policy.callers(name)?;
+    let own = restored.get(FIELD).and_then(|limit| bson::deserialize_from_bson::<CallersLimit>(limit.clone()).ok());
+    if own.as_ref().is_some_and(|own| own.listed.as_deref() == Some(listed.0)) {
+        return None;
+    }
+    let list = backup.callers(name);
+    let earlier = own.and_then(|own| own.apply(list)).or_else(|| list.map(|list| list.0.to_owned()));
+    let recorded = earlier.or_else(|| backup.is_converted().then(String::new));
+    with_limit(restored, CallersLimit::of_return(policy, name, recorded.as_deref()).map(CallersLimit::stored))
+}
+
+fn with_limit(restored: &Document, limit: Option<Bson>) -> Option<Document> {
     (restored.get(FIELD) != limit.as_ref()).then(|| {
         let mut function = restored.clone();
         function.remove(FIELD);
@@ -52,6 +70,11 @@ pub struct CallersLimit {
 }
 
 impl CallersLimit {
+    fn stored(self) -> Bson {
+        let Self { listed, admitted } = self;
+        bson::bson!({ "listed": listed, "admitted": admitted })
+    }
+
     /// The limit for a version of `function` that becomes live again. Releases before 0.7.0 have `recorded` no list for it.
     pub(crate) fn of_return(policy: &Policy, function: &str, recorded: Option<&str>) -> Option<Self> {
         let listed = policy.callers(function);
@@ -88,6 +111,25 @@ impl CallersLimit {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_deleted_function_returns_with_the_callers_that_it_had_in_the_backup() {
+        use yunbase_base::policy::Preset;
+
+        let policy = |list: &str| {
+            let mut policy = Policy::new(Preset::Production);
+            policy.set("callers.paid", list).unwrap();
+            policy
+        };
+        let (closed, open, function) = (policy("@wechat"), policy("@users,@wechat"), bson::doc! { "_id": "paid" });
+        let limited = with_limit_of_backup(&function, &closed, &open).unwrap();
+        assert_eq!(limited.get_document(FIELD).unwrap().get_str("admitted").unwrap(), "@wechat");
+        // A restore repeats its steps, and a rollback may have preceded the backup.
+        assert_eq!(with_limit_of_backup(&limited, &closed, &open), None);
+        assert_eq!(with_limit_of_backup(&limited, &open, &open), None);
+        assert_eq!(with_limit_of_backup(&function, &open, &open), None);
+        assert_eq!(with_limit_of_backup(&function, &open, &closed), None);
+    }
 
     #[test]
     fn only_the_entries_that_were_added_before_the_rollback_are_withheld() {

@@ -1,12 +1,13 @@
 //! Keeps a restore from bringing back a function's secret that was replaced or removed after the restored moment.
 //!
-//! The node gives each function its present secrets. Only the repository knows the last ones of a function that has been deleted
-//! since, or whose cluster is lost.
+//! The node gives each function its present secrets, or those that it had at its deletion. Only the repository knows the last ones
+//! of a function whose environment is lost, or that an earlier release has deleted.
 
 use std::collections::BTreeMap;
 
 use bson::Document;
 use futures::TryStreamExt as _;
+use yunbase_base::state::REMOVED_FUNCTIONS;
 use yunbase_docdb_core::manage::restore_area;
 
 use super::losses::Losses;
@@ -46,12 +47,16 @@ async fn read_last(chain: &Chain, functions: &mut Functions) -> Result<()> {
             *known = record;
         }
     };
-    for document in documents_of(chain, &chain.base().await?, FUNCTIONS).await? {
-        replace(&document);
+    // A function that exists is newer than a deleted one of its name.
+    let (base, collections) = (chain.base().await?, [REMOVED_FUNCTIONS, FUNCTIONS]);
+    for name in collections {
+        for document in documents_of(chain, &base, name).await? {
+            replace(&document);
+        }
     }
     let mut segments = chain.read(chain.links().await?);
     while let Some(events) = segments.try_next().await? {
-        for event in events.iter().filter(|event| event.collection == FUNCTIONS) {
+        for event in events.iter().filter(|event| collections.contains(&event.collection.as_str())) {
             if let Kind::Put(item) = &event.kind {
                 replace(&item.document);
             }
