@@ -60,6 +60,17 @@ test('a link works only while all may read', async () => {
   assert.equal((await read(link))[0], 'second');
 });
 
+test('the base of a workbook, whose key comes from that of the links, outlasts a restore', async () => {
+  const [file, own] = [path.join(scratch, 'menu.xlsx'), ['--repo', path.join(scratch, 'workbooks')]];
+  await site.cli('db', 'import', 'menu', write('menu.jsonl', '{"_id": "tea", "stock": 30}'));
+  await site.cli('db', 'export', 'menu', '-f', file);
+  await site.cli('db', 'update', 'menu', '{"_id": "tea"}', '{"$inc": {"stock": -12}}');
+  await site.cli('backup', 'create', ...own);
+  await site.cli('backup', 'restore', ...own, '--yes');
+  await site.cli('db', 'import', 'menu', file, '--conflict', 'merge');
+  assert.deepEqual(await site.documents('menu'), [{ _id: 'tea', stock: 18 }]);
+});
+
 test('a link outlasts a restore into another cluster and under another name, but not a purge', async () => {
   await site.cli('backup', 'create', ...repo);
   await successor.bootstrap({ bootstrap_env: '' });
