@@ -371,6 +371,12 @@ test('a rollback or a restore does not open a callback to the users of its succe
   await deployListed('billed', "exports.main = async () => process.env.TCB_SOURCE === 'wx_paycallback' ? 'paid' : 'listed'", ['@users', '@wechat']);
   const send = async () => (await call('billed', ann, { outTradeNo: 'no-1' })).body;
   assert.equal(await send(), 'listed');
+  // The deploy has listed the users only once the code that checks them was live.
+  const audit = JSON.parse(await cluster.cli('audit', '--env', 'prod', '-o', 'json'));
+  const steps = audit.filter(({ target, detail }) => target === 'billed' || detail.includes('callers.billed'));
+  assert.deepEqual(steps.map(({ action, detail }) => /callers\.billed=([@\w,]+)/.exec(detail)?.[1] ?? action), [
+    '@wechat', 'function.deploy', 'function.deploy', '@users,@wechat',
+  ]);
   assert.match(await warningsOf('fn', 'rollback', 'billed'), /change setting callers from @users,@wechat to @wechat/);
   assert.match((await send()).message, /has returned to version 1/);
   await cluster.cli('fn', 'rollback', 'billed', '--to', '2');

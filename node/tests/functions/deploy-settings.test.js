@@ -1,13 +1,15 @@
 'use strict';
-// The settings of cloudbaserc.json are applied or reported; `--upload` runs the project's miniprogram-ci.
+// The settings of cloudbaserc.json are applied or reported, a trigger can move, and `--upload` runs the project's miniprogram-ci.
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
+const { setTimeout: sleep } = require('node:timers/promises');
 // These tests create environments, and the others rely on a cluster with only one.
 require('../clients/js/own-cluster')({ portOffset: 930, count: 1 });
 const { newEnvironment, write } = require('./deploy-kit');
+const { retry } = require('../lib/wait');
 
 const dev = JSON.parse(fs.readFileSync(process.env.YUNBASE_DEV_JSON, 'utf8'));
 const SHOWING = `exports.main = async (event, context) =>
@@ -115,4 +117,30 @@ test('--upload is checked before the deploy, and runs miniprogram-ci after it wi
   const failed = await upload('a key');
   assert.equal(failed.status, 1);
   assert.match(failed.stderr, /the deploy succeeded, but the Mini Program was not uploaded/);
+});
+
+test('a renamed function takes over its change trigger, and each change reaches exactly one of the two', async () => {
+  const shop = await newEnvironment();
+  const triggers = [{ name: 'ordered', type: 'change', collection: 'orders' }];
+  const source = 'exports.main = async ({ DocumentId }) => console.log(`handled ${DocumentId}.`)';
+  const project = (configs) => write(Object.fromEntries(Object.entries(configs).flatMap(([name, config]) => [[`${name}/index.js`, source], [`${name}/config.json`, config]])));
+  const order = (_id) => shop.ok('db', 'insert', 'orders', JSON.stringify([{ _id }]));
+  const handled = async (name) => (await shop.run('fn', 'logs', name)).stdout.match(/(?<=handled )\w+/g) ?? [];
+  const expect = (name, ids) => retry(async () => assert.deepEqual(await handled(name), ids), { intervalMs: 300 });
+  await shop.ok('db', 'collection', 'create', 'orders');
+  await shop.ok('deploy', project({ ship: { triggers } }));
+  await order('first');
+  await expect('ship', ['first']);
+  await shop.ok('policy', 'set', 'triggers=false');
+  // Triggers notice the pause within a second.
+  await sleep(2000);
+  await order('waiting');
+  assert.match((await shop.run('deploy', project({ deliver: { triggers } }))).stderr, /keep the folder `ship` for this deploy/);
+  await shop.ok('deploy', project({ ship: { callers: [] }, deliver: { triggers } }));
+  assert.match((await shop.run('fn', 'delete', 'ship', '--yes')).stderr, /`ship` has yet to handle the changes/);
+  await shop.ok('policy', 'set', 'triggers=true');
+  await expect('ship', ['first', 'waiting']);
+  await retry(() => shop.ok('fn', 'delete', 'ship', '--yes'), { intervalMs: 300 });
+  await order('last');
+  await expect('deliver', ['last']);
 });

@@ -121,6 +121,15 @@ test('a view shows private files to their owner, whatever their path', async () 
   for (const value of ['/images/a.png', 'https://example.com/cloud://', '', null, undefined, 3]) assert.equal(wxs.url(value, data.yunbaseFiles), value);
 });
 
+test('the URL of a private file opens no other file of its owner', async () => {
+  const app = launch();
+  const { data } = await pageOf(app);
+  const [shown, other] = [await upload(app, 'shown'), await upload(app, 'other')].map((id) => wxs.url(id, data.yunbaseFiles));
+  assert.deepEqual([await read(shown), await read(other)], ['shown', 'other']);
+  const moved = shown.replace('/shown?', '/other?');
+  for (const url of [moved, moved.replace(/&view=\w+/, '')]) assert.equal(await read(url), 403, url);
+});
+
 async function assertEachUploadChangesUrl(path) {
   const app = launch({ install: { url: urls[0] } });
   const page = instanceOf(app.globals.Page({}));
