@@ -206,7 +206,7 @@ test('a timeline is chosen, and the plan shows its source and notes', async ({ p
   await form.getByLabel('Destination').selectOption('inPlace');
   await form.getByRole('button', { name: 'Show plan' }).click();
   await expect(form.getByRole('note')).toHaveText([
-    /sign in again: ann, <img.*, 3 more$/,
+    /sign in again unless they are banned: ann, <img.*, 3 more$/,
     'Indexes that will be removed: goods/sku (sku UNIQUE)',
     'a warning of a newer node',
   ]);
