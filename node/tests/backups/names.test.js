@@ -105,6 +105,39 @@ describe('the successor of a purged environment', () => {
     await inShop('backup', 'restore', ...repo, '--yes');
     assert.doesNotMatch(await site.cli('key', 'list'), /"shop"/);
   });
+
+  test('and a restore of the purged one bring back no access that it had revoked', async () => {
+    const own = ['--repo', path.join(scratch, 'revoked')];
+    const cli = (...words) => site.cli(...words, '--env', 'gone');
+    const auth = (route, body) => post(`${site.url}/auth/v1/${route}`, { client_id: 'gone', ...body });
+    const enter = (username) => auth('signin', { username, password: 'password-1' });
+    const setSecret = (value) => cli('fn', 'config', 'pay', '--secret', `KEY=@${write('secret', value)}`);
+    await site.cli('env', 'create', 'gone');
+    for (const name of ['alice', 'bobby']) await cli('user', 'create', name, '--password-file', write('password', 'password-1'));
+    const { refresh_token } = await enter('alice');
+    assert.ok(refresh_token);
+    await cli('key', 'create', '--publishable');
+    await cli('fn', 'deploy', path.dirname(write('pay/index.js', 'exports.main = async () => process.env.KEY')));
+    await setSecret('leaked');
+    await cli('backup', 'create', ...own);
+    const [{ until: at }] = await site.rows('backup', 'list', ...own, '--env', 'gone');
+    await cli('user', 'disable', 'bobby');
+    await setSecret('rotated');
+    await cli('fn', 'delete', 'pay', '--yes');
+    await cli('backup', 'create', ...own);
+    // No backup has this.
+    await cli('user', 'revoke', 'alice');
+
+    for (const hasSuccessor of [true, false]) {
+      for (const verb of ['delete', 'purge']) await site.cli('env', verb, 'gone', '--yes');
+      if (hasSuccessor) await site.cli('env', 'create', 'gone');
+      await cli('backup', 'restore', ...own, '--at', at, '--yes');
+      const answers = [await auth('token', { grant_type: 'refresh_token', refresh_token }), await enter('bobby'), await enter('alice')];
+      assert.deepEqual(answers.map((answer) => 'access_token' in answer), [false, false, true], `successor: ${hasSuccessor}`);
+      assert.doesNotMatch(await cli('key', 'list', '--publishable'), /pk_/);
+      assert.equal(JSON.parse(await cli('fn', 'invoke', 'pay')), 'rotated');
+    }
+  });
 });
 
 describe('a copy', () => {

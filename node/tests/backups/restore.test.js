@@ -198,7 +198,7 @@ test('a document of the largest size is restored', async () => {
   assert.ok((await site.documents('large', 'large'))[0].s === big.s);
 });
 
-test('a function keeps its rotated secret, in place and in a copy, and also if it was deleted', async () => {
+test('a function keeps its rotated secret, in place and in a copy, and a deleted one also its old callers', async () => {
   const source = 'exports.main = async () => [process.env.KEY, process.env.OLD].join()';
   const setSecret = (name, secret, value) => site.cli('fn', 'config', name, '--secret', `${secret}=@${write('secret', value)}`);
   const secretsOf = async (name, env) => JSON.parse(await site.cli('fn', 'invoke', name, '--env', env));
@@ -206,17 +206,20 @@ test('a function keeps its rotated secret, in place and in a copy, and also if i
   await site.deploy({ living: { source }, deleted: { source } });
   for (const name of ['living', 'deleted']) for (const secret of ['KEY', 'OLD']) await setSecret(name, secret, 'leaked');
   assert.equal(await secretsOf('living', 'prod'), 'leaked,leaked');
+  await site.cli('policy', 'set', 'callers.deleted=@wechat');
   await site.cli('backup', 'create', ...own);
   const [{ until: at }] = await site.rows('backup', 'list', ...own);
 
-  await setSecret('deleted', 'KEY', 'rotated');
+  await site.cli('policy', 'set', 'callers.deleted=@users,@wechat');
   await site.cli('fn', 'config', 'deleted', '--unset', 'OLD');
   await site.cli('backup', 'create', ...own);
+  await setSecret('deleted', 'KEY', 'rotated');
   await site.cli('fn', 'delete', 'deleted', '--yes');
   await setSecret('living', 'KEY', 'rotated');
   await site.cli('fn', 'config', 'living', '--unset', 'OLD');
   for (const env of ['with-secrets', 'prod']) {
     await site.cli('backup', 'restore', ...own, '--at', at, '--as', env, '--yes');
     assert.deepEqual([await secretsOf('living', env), await secretsOf('deleted', env)], ['rotated,', 'rotated,'], env);
+    assert.equal((await site.rows('fn', 'list', '--env', env)).find(({ name }) => name === 'deleted').callers, '@wechat', env);
   }
 });

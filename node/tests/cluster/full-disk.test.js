@@ -111,6 +111,7 @@ async function servesFromTheReserve({ site, shop, order, leave, clear, signIn, r
   const payment = await shop.order(customer, 'order-1');
   const key = await site.value('key', 'create', '-o', 'jsonl');
   await site.cli('env', 'create', 'spare');
+  await site.cli('rules', 'set', 'orders', 'private');
   await site.cli('db', 'insert', 'shipments', '[{"_id":"a"},{"_id":"b"}]');
   await site.cli('db', 'index', 'create', 'shipments', 'at', '--name', 'by_time', '--wait');
   for (const name of ['first.txt', 'second.txt']) await site.cli('storage', 'cp', write(name, name), `:${name}`);
@@ -124,11 +125,13 @@ async function servesFromTheReserve({ site, shop, order, leave, clear, signIn, r
   await Promise.all(writes.map((words) => assert.rejects(site.cli(...words, '--timeout=3600'), /the disk is nearly full[^]*the disk of a node/)));
   await shop.auth('signin/anonymously');
   await shop.renew(await shop.signIn('o-dan'));
+  const isWithoutFigures = ({ message }) => /the disk is nearly full/.test(message) && !/MiB/.test(message);
+  await assert.rejects(shop.documents(customer.access_token, 'orders', { _id: 'of-a-user' }), isWithoutFigures);
   await assert.rejects(shop.order(customer, 'order-2'));
 
   // The second half does not.
   await leave(80);
-  await retry(() => assert.rejects(shop.auth('signin/anonymously')));
+  await retry(() => assert.rejects(shop.auth('signin/anonymously'), isWithoutFigures));
   assert.equal(await shop.outside.wechat.pay.send(shop.outside.wechat.pay.requestPayment(payment)), 204);
   await signIn();
   for (const command of [

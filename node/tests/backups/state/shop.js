@@ -149,6 +149,8 @@ class Shop {
   async #configure(tag) {
     const { site, rpc, site: { env }, outside: { webUrl, smtpUrl } } = this;
     await Promise.all([this.connectWechat(), this.deploy(tag), site.cli('site', 'deploy', path.dirname(write('site/index.html', tag)))]);
+    await site.cli('fn', 'deploy', path.dirname(write(`retired-${tag}/index.js`, 'exports.main = async () => {}')));
+    await site.cli('fn', 'delete', `retired-${tag}`, '--yes');
     const settings = {
       'sign_in.anonymous': 'true', sign_up_by_code: 'true', 'callers.events': '@users,@wechat', 'invoke.events': 'true', 'invoke.stock': 'true', [`invoke.${tag}`]: 'false',
     };

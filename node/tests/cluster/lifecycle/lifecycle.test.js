@@ -13,8 +13,7 @@ const SHRINK_SECONDS = 30;
 const SEEDS = [
   { seed: 793, name: 'a new environment does not get the rules of a purged one', reaches: /purgeEnv createEnv createEnv .* signInAnonymously/ },
   { seed: 1902, name: 'the backup follows a disk rollback', reaches: /awaitSchedule rollBackDisk write awaitSchedule restoreCopy/ },
-  // Its step 55 restores a copy under the name of its purged original, whose tokens then work again although the model refuses them.
-  { seed: 968, length: 54, name: 'a restore does not bring back revoked credentials', reaches: /backUp deleteTicketKey disableUser restoreInPlace/ },
+  { seed: 968, name: 'a restore does not bring back revoked credentials', reaches: /backUp deleteTicketKey disableUser restoreInPlace .* purgeEnv .* restoreCopy/ },
 ];
 /** The kinds of each sequence's steps, with the arguments that differ from `ARGUMENTS`. Ids count from 1. */
 const SEQUENCES = {
@@ -42,7 +41,7 @@ test('the seeds reach their situations, and every kind of step', () => {
   for (const { seed, reaches } of SEEDS) assert.match(kindsOf(generate(seed)).join(' '), reaches);
   const sequences = Object.values(SEQUENCES).map(stepsOf);
   assert.deepEqual(sequences.map(possible), sequences);
-  assert.deepEqual(new Set([...SEEDS.map(({ seed, length }) => generate(seed).slice(0, length)), ...sequences].flatMap(kindsOf)), new Set(Object.keys(KINDS)));
+  assert.deepEqual(new Set([...SEEDS.map(({ seed }) => generate(seed)), ...sequences].flatMap(kindsOf)), new Set(Object.keys(KINDS)));
 });
 
 test('a sequence shrinks to the failing step and those that it needs', async () => {
@@ -54,6 +53,6 @@ test('a sequence shrinks to the failing step and those that it needs', async () 
   assert.deepEqual(kindsOf(steps), ['createEnv', 'deleteEnv', 'purgeEnv']);
 });
 
-for (const { seed, length, name } of SEEDS) test(`seed ${seed}: ${name}`, () => verify(generate(seed).slice(0, length), SHRINK_SECONDS));
+for (const { seed, name } of SEEDS) test(`seed ${seed}: ${name}`, () => verify(generate(seed), SHRINK_SECONDS));
 
 for (const [name, sequence] of Object.entries(SEQUENCES)) test(name, () => verify(stepsOf(sequence), 0));

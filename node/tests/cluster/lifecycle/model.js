@@ -186,7 +186,7 @@ class Model {
   restore({ id, env, target, moment }) {
     const content = this.erasedContent({ env, target, moment });
     const present = this.live[target];
-    const authority = structuredClone(present ?? this.live[env] ?? this.disk.deleted[env] ?? content);
+    const authority = structuredClone(present ?? this.live[env] ?? this.disk.deleted[env] ?? (this.disk.purged.has(env) ? { sessions: [], ticketKeys: [] } : content));
     const { users } = content;
     for (const known of this.presents(env, target)) {
       for (const [uid, user] of Object.entries(users)) {
