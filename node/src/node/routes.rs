@@ -11,7 +11,7 @@ use tokio::task::JoinHandle;
 use tonic::service::Routes;
 use yunbase_api::aliases::AliasesService;
 use yunbase_api::certificates::CertificateService;
-use yunbase_api::data_service::{DataService, Dependents};
+use yunbase_api::data_service::{Choice, DataService, Dependents};
 use yunbase_api::doctor::{DoctorService, echo};
 use yunbase_api::file_links::FileLinkService;
 use yunbase_api::forms::FormService;
@@ -138,7 +138,8 @@ fn routes(node: &Replication, services: &Services, monitoring: axum::Router) -> 
     let thumbnails = thumbnails(node);
     let (app_routes, state) = app_routes(node, services, files.clone(), thumbnails.clone())?;
     let overload = overload(node, services, state.clone()).start();
-    let trials = gateway::trial_routes(state, services.auth.clone(), authenticator.clone());
+    let trials =
+        gateway::trial_routes(state, script_writes(node, services), services.auth.clone(), authenticator.clone());
     let traces = TraceService {
         recorder: node.router.recorder().clone(),
         others: InsightPeers::new(node.identity.node_id, node.map.clone(), node.endpoints.clone()),
@@ -316,6 +317,23 @@ fn authenticator(node: &Replication, services: &Services) -> Authenticator {
         .restricting_wechat_urls(node.config.restrict_wechat_urls)
 }
 
+fn dependents(node: &Replication, services: &Services) -> Dependents {
+    Dependents { documents: services.documents.clone(), store: services.store.clone(), map: node.map.clone() }
+}
+
+fn script_writes(node: &Replication, services: &Services) -> gateway::ScriptWrites {
+    let dependents = dependents(node, services);
+    let execute = Enforced::new(services.enforcer.clone(), node.fail_fast());
+    gateway::ScriptWrites {
+        asking: dependents.checking(execute.clone(), Choice::Ask),
+        skipping: dependents.checking(execute.clone(), Choice::Skip),
+        trigger_runs: Box::new(move |call| {
+            let (dependents, execute) = (dependents.clone(), execute.clone());
+            Box::pin(async move { dependents.trigger_runs(&*execute, &call).await })
+        }),
+    }
+}
+
 fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService>) -> GrpcServices {
     let Replication { map, execute, .. } = node;
     let Services { auth, store, peers, .. } = services;
@@ -359,7 +377,7 @@ fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService
             router.clone(),
             router,
             enforced,
-            Dependents { documents: services.documents.clone(), store: store.clone(), map: map.clone() },
+            dependents(node, services),
             services.realtime.clone(),
             recorder.clone(),
             authenticator(),
@@ -421,7 +439,8 @@ fn app_routes(
         .with_thumbnails(thumbnails);
     let signer = TokenSigner::of_cluster(node.map.clone());
     let state = gateway::GatewayState {
-        execute: enforced.clone(),
+        // The writes of an app run triggers without asking.
+        execute: dependents(node, services).checking(enforced.clone(), Choice::Run),
         keys: services.keys.clone(),
         files: Some(files),
         transfers: Some(transfers.clone()),

@@ -235,6 +235,8 @@ calls! {
     Connection, pub(crate), Status, "Bulk", BulkClient, yunbase_server_proto;
     check_write("CheckWrite"): CheckWriteRequest => CheckWriteResponse;
     check_triggers("CheckTriggers"): CheckTriggersRequest => CheckTriggersResponse;
+    begin_import("BeginImport"): BeginImportRequest => BeginImportResponse;
+    finish_import("FinishImport"): FinishImportRequest => FinishImportResponse;
 }
 
 calls! {

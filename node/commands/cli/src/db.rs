@@ -132,6 +132,9 @@ struct AggregateArgs {
     /// Show the plan and per-stage statistics instead of the results
     #[arg(long)]
     explain: bool,
+    /// Whether the change triggers of the target of `$merge` run; required if one could
+    #[arg(long, value_enum)]
+    triggers: Option<Triggers>,
 }
 
 #[derive(Debug, Args)]
@@ -217,7 +220,8 @@ impl DbCommand {
         }
         let choice = match &verb {
             Verb::Update(UpdateArgs { collection, triggers, .. })
-            | Verb::Delete(DeleteArgs { collection, triggers, .. }) => {
+            | Verb::Delete(DeleteArgs { collection, triggers, .. })
+            | Verb::Aggregate(AggregateArgs { collection, triggers, .. }) => {
                 if *triggers == Some(Triggers::Skip) {
                     // It fails where the cluster cannot skip them.
                     triggers::check(&target, (collection, true), *triggers).await?;
@@ -324,6 +328,9 @@ impl Session {
         };
         let stages = ejson::parse_documents("PIPELINE", &text)?;
         let writes = stages.last().is_some_and(|stage| stage.contains_key("$out") || stage.contains_key("$merge"));
+        if writes && self.shared.dry_run && !args.explain {
+            return self.preview_output(args, &stages).await;
+        }
         let aggregate = self.collection(&args.collection).aggregate(stages);
         if args.explain {
             let plan = aggregate.explain().await?;

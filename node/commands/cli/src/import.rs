@@ -20,6 +20,7 @@ mod unfinished;
 use std::fs::File;
 use std::io::BufWriter;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use bson::Document;
 use clap::{Args, ValueEnum};
@@ -48,7 +49,7 @@ use metadata::Wanted;
 use pipeline::{Import, read_ahead};
 use room::Room;
 use stored::Stored;
-use unfinished::Unfinished;
+use unfinished::Unrecorded;
 
 /// What to do with a row whose `_id` exists already.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -230,7 +231,8 @@ impl ImportArgs {
             bytes_before: 0,
             room: None,
             is_in_doubt: false,
-            unfinished: None,
+            unrecorded: None,
+            previews_left: if dry_run && self.dump.is_none() { preview::PREVIEW_ROWS } else { 0 },
         };
         let choice = self.choice_of_triggers(target, &parts, dry_run).await?;
         let client = triggers::connect(target, choice).await?.with_new_operation();
@@ -244,8 +246,13 @@ impl ImportArgs {
         }
         import.flush_rejects()?;
         outcome?;
-        if let Some(Err(error)) = import.unfinished.take().map(Unfinished::finish) {
-            import.say(&format!("cannot delete the record of this import: {error}"));
+        let goes_on = dry_run || (self.resume.is_some() && self.limit.is_some());
+        if let Some(unfinished) = import.checkpoint.unfinished.take().filter(|_| !goes_on)
+            && let Err(error) = unfinished.finish(target).await
+        {
+            import.say(&format!(
+                "cannot record the end of this import, so the next import of this file will skip its rows: {error}"
+            ));
         }
         Ok(import.report)
     }
@@ -326,15 +333,15 @@ impl ImportArgs {
         let settled = import.checkpoint.rows;
         let resumed = import.checkpoint.begin_part(&part.path);
         import.save()?;
-        if let Some(collection) = self.collection.clone()
+        // The ids that an earlier run with this checkpoint has used must stay.
+        if let (Some(collection), Some(findings)) = (&self.collection, &opened.findings)
             && !dry_run
-            && self.resume.is_none()
+            && !resumed
             && self.id_seed.is_none()
         {
-            let (env, path) = (target.env.clone(), part.path.clone());
-            let begun = tokio::task::spawn_blocking(move || Unfinished::begin(&env, &collection, &path)).await;
-            // A user without a home directory can still import; a failure then says how to go on.
-            import.unfinished = begun.ok().and_then(Result::ok);
+            let (collection, path) = (collection.clone(), part.path.clone());
+            import.unrecorded =
+                Some(Unrecorded { target: target.clone(), collection, path, findings: findings.clone() });
         }
         let writer = Writer {
             client: client.clone(),
@@ -345,7 +352,7 @@ impl ImportArgs {
             },
             dry_run,
             resumed,
-            seeded_ids: import.unfinished.as_ref().map(|unfinished| unfinished.ids),
+            seeded_ids: OnceLock::new(),
             stable_ids: self.id_seed.clone().or_else(|| self.resume.is_some().then(|| name.clone())),
         };
         let limit = self.limit.map_or(u64::MAX, |limit| limit.saturating_sub(settled));
@@ -388,19 +395,10 @@ impl ImportArgs {
         let stored = collection.map(|name| Stored::new(client, target, name));
         let destination = stored.clone().map(|stored| stored.destination(self.conflict));
         let (part, options) = (part.clone(), self.options.clone());
-        let previews = import.report.dry_run && self.dump.is_none();
-        let opening = tokio::task::spawn_blocking(move || {
-            part.open(options, place, destination).map(|mut opened| {
-                let mut lines = Vec::new();
-                if let Some(findings) = opened.findings.as_ref().filter(|_| previews) {
-                    (lines, opened.rows) = preview::first_documents(findings, opened.rows);
-                }
-                (opened, lines)
-            })
-        });
+        let opening = tokio::task::spawn_blocking(move || part.open(options, place, destination));
         let opened = opening.await;
         let opened = opened.map_err(|error| CliError::failed(format!("reading failed: {error}")))?;
-        let (opened, first_documents) = opened.map_err(|refusal| {
+        let opened = opened.map_err(|refusal| {
             if let Some(cause) = stored.and_then(|stored| stored.cause(&refusal)) {
                 return cause;
             }
@@ -411,7 +409,8 @@ impl ImportArgs {
         import.checkpoint.set_reading(opened.resume_key.clone())?;
         let findings = opened.findings.iter();
         let detected = findings.flat_map(|findings| preview::detected(&name, findings));
-        detected.chain(first_documents).for_each(|line| import.say(&line));
+        let previewed = opened.findings.iter().filter(|_| import.previews_left > 0);
+        detected.chain(previewed.flat_map(preview::column_types)).for_each(|line| import.say(&line));
         Ok(opened)
     }
 }

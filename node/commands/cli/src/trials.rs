@@ -5,6 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use serde_json::{Value, json};
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::limits::TIMEOUT_S_MAX;
 use yunbase_server_proto::trials_client::TrialsClient;
 use yunbase_server_proto::{CallAsUserRequest, RunScriptRequest};
@@ -15,6 +16,7 @@ use crate::exit::Exit;
 use crate::failure::CliError;
 use crate::output::{OutputArgs, Printed, plain, print_note};
 use crate::trace;
+use crate::triggers::{self, Triggers};
 
 /// Above the largest result of a query or a function.
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
@@ -31,6 +33,9 @@ pub(crate) struct RunArgs {
     /// Confirm a change that touches more than one document
     #[arg(long)]
     yes: bool,
+    /// Whether the collection's change triggers run; required if an update by `where` would run one
+    #[arg(long, value_enum, conflicts_with = "user")]
+    triggers: Option<Triggers>,
 }
 
 impl RunArgs {
@@ -47,6 +52,7 @@ impl RunArgs {
                 script: script.clone(),
                 user: self.user.clone().unwrap_or_default(),
                 dry_run,
+                triggers: self.triggers.map(Triggers::name).unwrap_or_default().to_owned(),
             };
             let request = connection.signed("Trials/RunScript", message)?;
             let response = client(&connection).run_script(request).await?.into_inner();
@@ -55,12 +61,20 @@ impl RunArgs {
                 false => Err(failed(&response.code, &response.message, &response.request_id)),
             }
         };
-        let mut response = send(dry_run || !self.yes).await?;
-        if response.is_change && !dry_run && !self.yes {
-            if response.matched > 1 && response.action != "add" {
+        let skips = self.triggers == Some(Triggers::Skip);
+        let counts_first = !self.yes || skips;
+        let mut response = send(dry_run || counts_first).await?;
+        if dry_run {
+            triggers::explain(&response.triggers, self.triggers.is_none());
+        } else if response.is_change && counts_first {
+            if !self.yes && response.matched > 1 && response.action != "add" {
                 let message =
                     format!("the statement touches up to {} documents; add --yes to run it", response.matched);
                 return Err(CliError::new(Exit::Unsafe, message));
+            }
+            if skips {
+                // It fails where the cluster cannot skip them.
+                triggers::check(target, (&response.collection, true), self.triggers).await?;
             }
             response = send(false).await?;
         }
@@ -108,5 +122,6 @@ fn client(connection: &Connection) -> TrialsClient<tonic::transport::Channel> {
 }
 
 fn failed(code: &str, message: &str, request_id: &str) -> CliError {
-    CliError::new(Exit::of_code(code), format!("{code}: {} (request {request_id})", plain(message)))
+    let error = CliError::new(Exit::of_code(code), format!("{code}: {} (request {request_id})", plain(message)));
+    CliError { code: ErrorCode::parse(code), ..error }
 }

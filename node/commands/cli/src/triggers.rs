@@ -20,7 +20,7 @@ pub(crate) enum Triggers {
 }
 
 impl Triggers {
-    fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Run => "run",
             Self::Skip => "skip",

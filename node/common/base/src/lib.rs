@@ -21,6 +21,7 @@ pub mod fitness;
 pub mod functions;
 pub mod identity;
 pub mod ids;
+pub mod imports;
 pub mod joins;
 pub mod leadership;
 pub mod lenient_json;

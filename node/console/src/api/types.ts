@@ -307,6 +307,18 @@ export interface BeginBackupResponse {
   collections: string[];
 }
 
+export interface BeginImportRequest {
+  env?: string | undefined;
+  collection?: string | undefined;
+  /** Identifies the input, in 64 hexadecimal digits. `Transfer/ReadFile` returns it as `import_key`. */
+  key?: string | undefined;
+}
+
+export interface BeginImportResponse {
+  /** The seed from which rows without an `_id` get theirs. */
+  idSeed: string;
+}
+
 export interface BeginRestoreRequest {
   restore?: RestoreId | undefined;
   createsEnvironment?: boolean | undefined;
@@ -1422,6 +1434,15 @@ export interface Finding {
   /** What to do about it, in English. */
   fix: string;
 }
+
+export interface FinishImportRequest {
+  env?: string | undefined;
+  collection?: string | undefined;
+  key?: string | undefined;
+  idSeed?: string | undefined;
+}
+
+export type FinishImportResponse = Record<string, never>;
 
 export interface FinishRestoreRequest {
   restore?: RestoreId | undefined;
@@ -3527,6 +3548,8 @@ export interface RunScriptRequest {
   user?: string | undefined;
   /** Runs a query, but only counts the documents that a change would touch. */
   dryRun?: boolean | undefined;
+  /** `run` or `skip`. If it is empty, an administrator's `where(...).update(...)` that would run a change trigger fails with TRIGGERS_UNDECIDED. */
+  triggers?: string | undefined;
 }
 
 export interface RunScriptResponse {
@@ -3548,6 +3571,8 @@ export interface RunScriptResponse {
   changed: number;
   /** The ids of new documents, each in Extended JSON. */
   ids: string[];
+  /** For a dry run, the triggers about which the change needs a choice. */
+  triggers: TriggerRuns[];
 }
 
 /** What end users have asked of a development cluster within the last day. */
@@ -4733,6 +4758,10 @@ export interface Methods {
    * TRIGGERS_UNDECIDED unless `triggers` is set. Send the same value with each write, in the header `yunbase-triggers`.
    */
   'Bulk/CheckTriggers': { request: CheckTriggersRequest; answer: CheckTriggersResponse };
+  /** Records an import, or continues an unfinished one with the same collection and key. The record lasts 30 days after the last call. */
+  'Bulk/BeginImport': { request: BeginImportRequest; answer: BeginImportResponse };
+  /** Deletes that record, so that the same input can be added again on purpose. */
+  'Bulk/FinishImport': { request: FinishImportRequest; answer: FinishImportResponse };
   /** Describes the certificate and its renewal. Requires `cluster.view` for the whole cluster. */
   'Certificates/GetCertificateStatus': { request: GetCertificateStatusRequest; answer: CertificateStatus };
   /**

@@ -90,6 +90,7 @@ const answers: Answers = {
     matched: 2,
     changed: 0,
     ids: [],
+    triggers: [],
   }),
 };
 

@@ -2,6 +2,7 @@
 //! requests on one stream.
 
 mod bulk;
+mod dependents;
 mod triggers;
 mod watches;
 mod wire;
@@ -18,12 +19,10 @@ pub use wire::with_id;
 use yunbase_auth::grpc::{Admitted, Authenticator};
 use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
-use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::random_id;
+use yunbase_base::imports::UnfinishedImports;
 use yunbase_base::roles::{Action, Place};
-use yunbase_base::system_store::SystemStore;
 use yunbase_base::transact::Transact;
 use yunbase_insight::Recorder;
 use yunbase_net::multiplex::{StreamLimits, serve};
@@ -33,22 +32,13 @@ use yunbase_protocol::proto::{self, RequestFrame, ResponseFrame};
 use yunbase_realtime::Realtime;
 use yunbase_router::{Leaders, OpenSessions, SortedPage, WithoutTriggers};
 
-use self::triggers::Choice;
+pub use self::dependents::Dependents;
+pub use self::triggers::Choice;
 
 const CALL: &str = "/yunbase.v1.Data/Call";
 const EXECUTE: &str = "/yunbase.v1.Data/Execute";
 /// Largest message: a frame of requests, or one document of 16 MiB with its update.
 const MESSAGE_BYTES_MAX: usize = 40 << 20;
-
-/// Where the triggers and forms are that depend on a collection.
-pub struct Dependents {
-    /// Holds the triggers.
-    pub documents: SystemStore,
-    /// Holds the forms.
-    pub store: ClusterStore,
-    /// Lists the environments.
-    pub map: SharedMap,
-}
 
 /// The `Data` service.
 #[derive(Clone)]
@@ -58,6 +48,7 @@ pub struct DataService {
     leaders: Arc<dyn Leaders>,
     transactions: Arc<dyn Transact>,
     dependents: Arc<Dependents>,
+    imports: Arc<UnfinishedImports>,
     authenticator: Authenticator,
     timeout_max: Duration,
     limits: StreamLimits,
@@ -91,6 +82,7 @@ impl DataService {
         stopping: watch::Receiver<bool>,
     ) -> Self {
         Self {
+            imports: Arc::new(UnfinishedImports::new(execute.clone(), timeout_max)),
             execute,
             sessions,
             leaders,
@@ -190,8 +182,8 @@ impl DataService {
                 let may_write = !call.op.is_read()
                     && matches!(call.caller, Caller::Administrator { .. })
                     && admitted.access.allows(Action::of_op(&call.op), Place::Environment(&call.env));
-                if may_write && bulk::needs_check(&call.op, way.triggers) {
-                    let check = || Box::pin(self.check_dependents(&call));
+                if may_write && dependents::needs_check(&call.op, way.triggers) {
+                    let check = || Box::pin(self.dependents.check(&*self.execute, &call));
                     let checked = match &contact {
                         Some(contact) => contact.unless_lost(Retry::Safe, check).await,
                         None => check().await,

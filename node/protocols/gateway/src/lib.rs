@@ -58,7 +58,7 @@ pub use self::handler::with_traced_sign_ins;
 pub use self::no_store::no_store_by_default;
 pub use self::overload::{Control as OverloadControl, Overload, Refusals, refuse_unserved};
 pub use self::streams::Backends;
-pub use self::trials::trial_routes;
+pub use self::trials::{ScriptWrites, trial_routes};
 pub use self::unknown::with_named_errors;
 
 /// What the gateway needs from the node around it.

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::{Authenticator, Call as Trial};
 use yunbase_auth::operators::access::Access;
@@ -12,10 +14,11 @@ use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
-use yunbase_base::roles::Action as Permission;
+use yunbase_base::roles::{Action as Permission, Place};
+use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_script::{Action, Statement};
 use yunbase_server_proto::trials_server::{Trials, TrialsServer};
-use yunbase_server_proto::{CallAsUserRequest, CallAsUserResponse, RunScriptRequest, RunScriptResponse};
+use yunbase_server_proto::{CallAsUserRequest, CallAsUserResponse, RunScriptRequest, RunScriptResponse, TriggerRuns};
 
 use crate::actions::CallContext;
 use crate::functions::caller::{Callee, verify};
@@ -27,15 +30,33 @@ use crate::{GatewayState, functions};
 const MESSAGE_BYTES_MAX: usize = 7 << 20;
 const DEFAULT_LIMIT: u64 = 100;
 
+type CountRuns = dyn Fn(Call) -> BoxFuture<'static, Result<Vec<TriggerRuns>, Failure>> + Send + Sync;
+
+/// The executors for an administrator's script, which, unlike an app, must not run change triggers in bulk unasked.
+pub struct ScriptWrites {
+    /// Refuses a bulk update that would run a trigger.
+    pub asking: Arc<dyn Execute>,
+    /// Hides writes from triggers.
+    pub skipping: Arc<dyn Execute>,
+    /// The triggers that an update would run. It writes nothing.
+    pub trigger_runs: Box<CountRuns>,
+}
+
 struct Service {
     state: GatewayState,
+    writes: ScriptWrites,
     auth: Arc<Auth>,
     authenticator: Authenticator,
 }
 
 /// The routes of the gRPC service `Trials`.
-pub fn trial_routes(state: GatewayState, auth: Arc<Auth>, authenticator: Authenticator) -> axum::Router {
-    let server = TrialsServer::new(Service { state, auth, authenticator });
+pub fn trial_routes(
+    state: GatewayState,
+    writes: ScriptWrites,
+    auth: Arc<Auth>,
+    authenticator: Authenticator,
+) -> axum::Router {
+    let server = TrialsServer::new(Service { state, writes, auth, authenticator });
     let routes = tonic::service::Routes::new(server.max_decoding_message_size(MESSAGE_BYTES_MAX));
     routes.into_axum_router().reset_fallback()
 }
@@ -43,7 +64,50 @@ pub fn trial_routes(state: GatewayState, auth: Arc<Auth>, authenticator: Authent
 /// Refuses every operation that writes, such as a pipeline with `$out`.
 struct ReadOnly(Gate);
 
+/// Keeps an update instead of running it, so that a dry run can check it.
+struct KeepsUpdate {
+    others: ReadOnly,
+    update: Mutex<Option<Call>>,
+}
+
 impl Service {
+    /// The executor that follows the caller's choice about triggers.
+    fn executor(&self, request: &RunScriptRequest, is_bulk: bool) -> Result<Arc<dyn Execute>, Failure> {
+        let refused = |message: String| Failure::new(ErrorCode::InvalidParam, message, Retry::Never);
+        match request.triggers.as_str() {
+            "" if is_bulk => Ok(self.writes.asking.clone()),
+            "" | "run" => Ok(self.state.execute.clone()),
+            "skip" if request.user.is_empty() => Ok(self.writes.skipping.clone()),
+            "skip" => Err(refused("the writes of an end user always run triggers; omit the user or `skip`".to_owned())),
+            other => Err(refused(format!("the choice for triggers is `{other:.20}`; use `run` or `skip`"))),
+        }
+    }
+
+    /// The triggers that the update of `statement` would run.
+    async fn trigger_runs(
+        &self,
+        runner: &Runner<'_>,
+        gate: &Gate,
+        statement: Statement,
+    ) -> Result<Vec<TriggerRuns>, Failure> {
+        let keeper = KeepsUpdate { others: ReadOnly(gate.clone()), update: Mutex::default() };
+        let context = CallContext {
+            execute: &keeper,
+            transactions: gate,
+            caller: runner.context.caller.clone(),
+            env: runner.context.env.clone(),
+            deadline: runner.context.deadline,
+            request_id: runner.context.request_id,
+        };
+        let keeping = Runner { state: runner.state, context: &context, default_limit: runner.default_limit };
+        keeping.run(statement).await?;
+        let update = keeper.update.lock().take();
+        match update {
+            Some(call) => (self.writes.trigger_runs)(call).await,
+            None => Ok(Vec::new()),
+        }
+    }
+
     async fn admit<T>(&self, request: &Request<T>, method: &str, (env, user): (&str, &str)) -> Result<Trial, Status> {
         // The gate checks each operation of an administrator. Acting as a user needs the right to reset that user's password.
         let permission = if user.is_empty() { Permission::DataRead } else { Permission::UserChange };
@@ -94,6 +158,10 @@ impl Service {
         let (action, is_change) = describe(&statement.action);
         (response.action, response.is_change) = (action.to_owned(), is_change);
         response.collection.clone_from(&statement.collection);
+        // An end user's script stands for her app.
+        let is_bulk = request.user.is_empty() && is_bulk_update(&statement);
+        let execute = self.executor(request, is_bulk)?;
+        let may_write = trial.admitted.access.allows(Permission::DataWrite, Place::Environment(&trial.scope.env));
         let verb = if request.dry_run && is_change { "count" } else { action };
         let (caller, access) = match request.user.as_str() {
             "" => (trial.admitted.caller.clone(), trial.admitted.access.clone()),
@@ -109,8 +177,8 @@ impl Service {
             identified: Some(caller.clone()),
             ..Trace::default()
         };
-        let (execute, transactions) = (state.execute.clone(), state.transactions.clone());
-        let gate = Gate::new(execute, transactions, state.operators.clone(), access, trial.admitted.address);
+        let gate =
+            Gate::new(execute, state.transactions.clone(), state.operators.clone(), access, trial.admitted.address);
         let read_only = ReadOnly(gate.clone());
         let context = CallContext {
             execute: if request.dry_run { &read_only } else { &gate },
@@ -122,7 +190,16 @@ impl Service {
         };
         let runner = Runner { state, context: &context, default_limit: DEFAULT_LIMIT };
         let outcome = match request.dry_run && is_change {
-            true => preview(&runner, &statement).await,
+            true => {
+                let previewing = async {
+                    let outcome = preview(&runner, &statement).await?;
+                    if is_bulk && may_write {
+                        response.triggers = self.trigger_runs(&runner, &gate, statement).await?;
+                    }
+                    Ok::<Outcome, Failure>(outcome)
+                };
+                previewing.await
+            }
             false => runner.run(statement).await,
         };
         log(state, outcome.as_ref().map(|_| 0), context.request_id, &trace, began);
@@ -171,6 +248,12 @@ fn describe(action: &Action) -> (&'static str, bool) {
     }
 }
 
+/// Whether `statement` is an update whose filter does not name one document, as `doc(id)` does.
+fn is_bulk_update(statement: &Statement) -> bool {
+    let id = &statement.filter["_id"];
+    matches!(statement.action, Action::Update(_)) && !id.is_string() && !id.is_number()
+}
+
 /// Counts the documents that a change would touch.
 async fn preview(runner: &Runner<'_>, statement: &Statement) -> Result<Outcome, Failure> {
     let matched = match &statement.action {
@@ -193,6 +276,21 @@ impl Execute for ReadOnly {
         }
         let message = "a dry run cannot run a pipeline that writes; remove its last stage to see the documents";
         Box::pin(std::future::ready(Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never))))
+    }
+}
+
+impl Execute for KeepsUpdate {
+    fn execute(&self, call: Call) -> CallFuture {
+        if !matches!(call.op, Op::Update { .. }) {
+            return self.others.execute(call);
+        }
+        *self.update.lock() = Some(call);
+        Box::pin(std::future::ready(Ok(OpReply::Updated {
+            matched: 0,
+            modified: 0,
+            upserted_id: None,
+            document: None,
+        })))
     }
 }
 

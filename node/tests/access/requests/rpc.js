@@ -209,6 +209,8 @@ const ofEnvironment = {
 
   'Bulk/CheckWrite': { message: { update: { collection: 'orders', filter: {}, update: { $set: { seen: true } }, multi: true } }, shows: /"matched"/ },
   'Bulk/CheckTriggers': { message: { collection: 'orders', triggers: 'run' } },
+  'Bulk/BeginImport': { message: { collection: 'orders', key: 'a'.repeat(64) }, shows: /"idSeed"/ },
+  'Bulk/FinishImport': { message: { collection: 'orders', key: 'a'.repeat(64), idSeed: '0'.repeat(32) } },
 
   'History/ListOperations': { message: { collection: 'orders' }, shows: /"operations"/ },
   'History/ListDocumentChanges': { prepare: removedOrder, message: (_id) => ({ collection: 'orders', document: { _id } }), shows },

@@ -1,16 +1,16 @@
-//! The dry runs of `db update` and `db delete`, and their report of a write that may be half done.
+//! The dry runs of `db update`, `db delete` and `db aggregate`, and their report of a write that may be half done.
 
-use bson::Document;
+use bson::{Bson, Document};
 use serde_json::{Value, json};
 use yunbase_client::proto;
 use yunbase_server_proto::CheckWriteRequest;
 use yunbase_server_proto::check_write_request::Write;
 
 use super::history::encoded;
-use super::{DeleteArgs, Session, UpdateArgs};
+use super::{AggregateArgs, DeleteArgs, Session, UpdateArgs};
 use crate::connection::Connection;
 use crate::failure::CliError;
-use crate::triggers;
+use crate::triggers::{self, Triggers};
 
 impl Session {
     pub(super) async fn preview_update(
@@ -35,6 +35,19 @@ impl Session {
         let collection = args.collection.clone();
         let write = Write::Remove(proto::Remove { collection, filter: encoded(&filter)?.into(), multi: args.many });
         self.preview(("remove", &args.collection), (filter, args.many), write, false).await
+    }
+
+    /// The dry run of a pipeline that ends with `$out` or `$merge`.
+    pub(super) async fn preview_output(&self, args: &AggregateArgs, stages: &[Document]) -> Result<(), CliError> {
+        let merged_into = match stages.last().and_then(|stage| stage.get("$merge")) {
+            Some(Bson::Document(options)) => options.get_str("into").ok(),
+            other => other.and_then(Bson::as_str),
+        };
+        if let Some(collection) = merged_into {
+            let found = triggers::check(&self.target, (collection, true), Some(Triggers::Run)).await?;
+            triggers::explain(&found, args.triggers.is_none());
+        }
+        self.only_say(&format!("write the result of the pipeline on {}", args.collection)).map(drop)
     }
 
     async fn preview(

@@ -5,7 +5,7 @@
 //! the reader has paired with a document is never inserted: it is one conditional update, or none.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bson::{Bson, Document, RawDocument, doc, rawdoc};
 use bytes::Bytes;
@@ -32,6 +32,13 @@ const EDIT_ATTEMPTS: usize = 5;
 pub(super) struct Batch {
     pub(super) number: u64,
     pub(super) rows: Vec<Row>,
+}
+
+impl Batch {
+    /// The first document that has no `_id`.
+    pub(super) fn first_without_id(&self) -> Option<Bytes> {
+        self.rows.iter().filter_map(|row| row.document.as_ref().ok()).find(|bytes| !has_id(bytes)).cloned()
+    }
 }
 
 /// A row that was set aside.
@@ -111,8 +118,8 @@ pub(super) struct Writer {
     pub(super) resumed: bool,
     /// Make `_id`s from this name and the row's place, so that a row that is read again is the same document.
     pub(super) stable_ids: Option<String>,
-    /// The same for an import without a checkpoint.
-    pub(super) seeded_ids: Option<SeededIds>,
+    /// Takes precedence. If the cluster records the import, it is set before the first batch with a row that has no `_id`.
+    pub(super) seeded_ids: OnceLock<SeededIds>,
 }
 
 impl Writer {
@@ -131,7 +138,7 @@ impl Writer {
                     number: row.number,
                     line: row.line,
                     collection: row.collection,
-                    is_seeded: self.seeded_ids.is_some() && !has_id(&bytes),
+                    is_seeded: self.seeded_ids.get().is_some() && !has_id(&bytes),
                     bytes: self.with_id(bytes, row.number),
                     change: row.change,
                     key: None,
@@ -253,11 +260,11 @@ impl Writer {
 
     /// What becomes of a row whose `_id` exists, if that takes no write.
     fn without_writing(&self, row: &Good, stored: Option<&Bytes>) -> Option<Settled> {
-        if row.is_seeded {
-            return Some(Settled::Skipped);
-        }
         if self.resumed && stored.is_some_and(|stored| row.is_stored_as(stored)) {
             return Some(Settled::Written);
+        }
+        if row.is_seeded {
+            return Some(Settled::Skipped);
         }
         match self.conflict {
             Conflict::Fail => Some(Settled::Rejected(self.rejection(
@@ -304,11 +311,11 @@ impl Writer {
     }
 
     fn with_id(&self, document: Bytes, row: u64) -> Bytes {
-        let id = match (&self.stable_ids, self.seeded_ids) {
+        let id = match (&self.stable_ids, self.seeded_ids.get()) {
             (None, None) => return document,
             _ if has_id(&document) => return document,
-            (Some(name), _) => blake3::hash(format!("{name}\n{row}").as_bytes()).to_hex()[..32].to_owned(),
-            (None, Some(ids)) => ids.id(row, &document),
+            (Some(name), None) => blake3::hash(format!("{name}\n{row}").as_bytes()).to_hex()[..32].to_owned(),
+            (_, Some(ids)) => ids.id(row, &document),
         };
         in_front(&rawdoc! {"_id": id}, &document)
     }

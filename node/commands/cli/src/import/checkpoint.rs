@@ -8,6 +8,7 @@ use yunbase_transfer::read::STORED_TYPES_KEY;
 
 use super::Report;
 use super::batch::Done;
+use super::unfinished::Unfinished;
 use crate::failure::CliError;
 use crate::json_file;
 
@@ -27,6 +28,9 @@ pub(super) struct Checkpoint {
     /// The reading options on which `offset` depends; see `Plan::resume_key`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     reading: String,
+    /// Set once a row without an `_id` has been read. The seed is kept here too, because the cluster's record expires.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) unfinished: Option<Unfinished>,
     /// Settled rows of the file.
     pub(super) rows: u64,
     /// Rows of the files that are done.

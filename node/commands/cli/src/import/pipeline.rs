@@ -13,9 +13,10 @@ use yunbase_transfer::read::Position;
 use super::Report;
 use super::batch::{Batch, Done, Rejection, Writer};
 use super::checkpoint::Checkpoint;
+use super::preview::{self, PREVIEW_ROWS};
 use super::room::Room;
 use super::rows::{Row, Rows};
-use super::unfinished::Unfinished;
+use super::unfinished::Unrecorded;
 use crate::exit::Exit;
 use crate::failure::CliError;
 use crate::progress::Progress;
@@ -46,8 +47,10 @@ pub(super) struct Import {
     pub(super) room: Option<Room>,
     /// Whether a write has failed that may have taken effect.
     pub(super) is_in_doubt: bool,
-    /// Set while an import without a checkpoint is writing.
-    pub(super) unfinished: Option<Unfinished>,
+    /// Set until the first row without an `_id` has the cluster record the import.
+    pub(super) unrecorded: Option<Unrecorded>,
+    /// How many more writes a dry run shows.
+    pub(super) previews_left: usize,
 }
 
 /// What an import that has failed leaves in the database, and how to continue it.
@@ -60,7 +63,7 @@ fn stored_note(written: u64, is_in_doubt: bool, has_checkpoint: bool, is_recorde
     let next = match has_checkpoint {
         true => "run the same command again to continue; no row is stored twice",
         false if is_recorded => {
-            "to continue, run the command again on this machine, with --conflict skip if it has no --conflict; no row is stored twice"
+            "to continue, run the command again, with --conflict skip if it has no --conflict; no row is stored twice"
         }
         false => {
             "they are kept; if all rows have an _id, repeat with --conflict skip; otherwise remove them first, or they are stored twice"
@@ -159,7 +162,7 @@ impl Import {
         while !ended || !running.is_empty() {
             let step = tokio::select! {
                 batch = batches.recv(), if !ended && running.len() < in_flight_max => match batch {
-                    Some(Ok(batch)) => self.check_room(&batch).await.map(|()| {
+                    Some(Ok(batch)) => self.admit(&batch, &writer).await.map(|()| {
                         let writer = writer.clone();
                         running.spawn(async move { writer.write(batch).await });
                     }),
@@ -180,6 +183,34 @@ impl Import {
         outcome
     }
 
+    /// Does what must precede the writing of a batch.
+    async fn admit(&mut self, batch: &Batch, writer: &Writer) -> Result<(), CliError> {
+        self.show_writes(batch);
+        self.check_room(batch).await?;
+        if let Some(unrecorded) = &self.unrecorded
+            && let Some(first) = batch.first_without_id()
+        {
+            self.checkpoint.unfinished = unrecorded.begin(first).await?;
+            self.unrecorded = None;
+            self.save()?;
+        }
+        if let Some(unfinished) = &self.checkpoint.unfinished {
+            let ids = unfinished.ids()?;
+            writer.seeded_ids.get_or_init(|| ids);
+        }
+        Ok(())
+    }
+
+    fn show_writes(&mut self, batch: &Batch) {
+        for line in batch.rows.iter().filter_map(preview::write_of).take(self.previews_left) {
+            if self.previews_left == PREVIEW_ROWS {
+                self.say("first writes:");
+            }
+            self.say(&line);
+            self.previews_left -= 1;
+        }
+    }
+
     async fn check_room(&mut self, batch: &Batch) -> Result<(), CliError> {
         let bytes: usize = batch.rows.iter().map(|row| row.size_bytes).sum();
         match &mut self.room {
@@ -192,7 +223,8 @@ impl Import {
     pub(super) fn say_stored(&self) {
         let (written, has_checkpoint) = (self.report.written, self.resume.is_some());
         if written > 0 || self.is_in_doubt {
-            eprintln!("{}", stored_note(written, self.is_in_doubt, has_checkpoint, self.unfinished.is_some()));
+            let is_recorded = self.unrecorded.is_some() || self.checkpoint.unfinished.is_some();
+            eprintln!("{}", stored_note(written, self.is_in_doubt, has_checkpoint, is_recorded));
         }
     }
 

@@ -1,13 +1,13 @@
-//! Tells the user how a file is read, and shows its first documents in a dry run.
+//! Tells the user how a file is read, and shows its first writes in a dry run.
 
-use bson::Document;
-use yunbase_transfer::read::{FileFormat, Findings};
+use bson::{Document, doc};
+use yunbase_transfer::read::{Change, FileFormat, Findings};
 
-use super::rows::Rows;
+use super::rows::Row;
 use crate::ejson;
 
 /// The rows that a dry run shows, and the characters of each.
-const PREVIEW_ROWS: usize = 5;
+pub(super) const PREVIEW_ROWS: usize = 5;
 const PREVIEW_CHARS_MAX: usize = 1000;
 
 /// A line on what was detected in the file `name`, and a line for each note.
@@ -36,39 +36,41 @@ pub(super) fn detected(name: &str, findings: &Findings) -> Vec<String> {
     std::iter::once(summary).chain(notes).collect()
 }
 
-/// Lines with the column types and the first documents, and the same rows again.
-pub(super) fn first_documents(findings: &Findings, mut rows: Rows) -> (Vec<String>, Rows) {
-    let mut lines = Vec::new();
-    if !findings.columns.is_empty() {
-        lines.push("column types:".to_owned());
-        let columns = findings.columns.iter();
-        lines.extend(columns.map(|column| format!("  {}: {}", column.name, column.kind)));
-    }
-    let first: Vec<_> = rows.by_ref().take(PREVIEW_ROWS).collect();
-    let documents = first.iter().flatten().flat_map(|row| &row.document);
-    let documents = documents.flat_map(|bytes| Document::from_reader(&**bytes));
-    for (index, document) in documents.enumerate() {
-        lines.extend((index == 0).then(|| "first documents:".to_owned()));
-        let text = ejson::to_json(document).to_string();
-        lines.push(match text.char_indices().nth(PREVIEW_CHARS_MAX) {
-            Some((end, _)) => format!("  {}...", &text[..end]),
-            None => format!("  {text}"),
-        });
-    }
-    (lines, Box::new(first.into_iter().chain(rows)))
+/// Lines with the column types.
+pub(super) fn column_types(findings: &Findings) -> Vec<String> {
+    let columns = findings.columns.iter().map(|column| format!("  {}: {}", column.name, column.kind));
+    let heading = (!findings.columns.is_empty()).then(|| "column types:".to_owned());
+    heading.into_iter().chain(columns).collect()
+}
+
+/// A line with what the import writes for `row`, if anything.
+///
+/// The document of a row that is paired with a stored one is not written: its unedited cells may be out of date.
+pub(super) fn write_of(row: &Row) -> Option<String> {
+    let document = match &row.change {
+        None => Document::from_reader(&**row.document.as_ref().ok()?).ok()?,
+        Some(Change::Unchanged | Change::Deleted) => return None,
+        Some(Change::Edit(edit)) => {
+            let mut document = doc! { "_id": edit.id.clone() };
+            document.extend(edit.update.clone());
+            document
+        }
+    };
+    let text = ejson::to_json(document).to_string();
+    Some(match text.char_indices().nth(PREVIEW_CHARS_MAX) {
+        Some((end, _)) => format!("  {}...", &text[..end]),
+        None => format!("  {text}"),
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use yunbase_transfer::read::{Input, Options, Place, inspect};
 
-    use super::super::rows::Row;
     use super::*;
 
     #[test]
-    fn a_dry_run_shows_the_guesses_the_types_and_the_first_documents() {
+    fn a_dry_run_shows_the_guesses_the_types_and_the_documents() {
         let options = Options { infer_types: true, ..Options::default() };
         let text = format!("id;n\n{}", "a;1\n".repeat(7));
         let plan = inspect(Input::stream(std::io::Cursor::new(text)), &options).unwrap();
@@ -76,11 +78,8 @@ mod tests {
             detected("a.csv", plan.findings())[0],
             "reading a.csv as CSV (UTF-8, separator ';', header on line 1)"
         );
-        let rows = plan.rows(Place::default()).unwrap();
-        let rows = rows.map(|row| row.map(|row| Row::new(row, Arc::from("c"))));
-        let (lines, rows) = first_documents(plan.findings(), Box::new(rows));
-        assert_eq!(lines[..3], ["column types:", "  id: string", "  n: int"]);
-        assert_eq!(lines[4..], [r#"  {"id":"a","n":1}"#; PREVIEW_ROWS]);
-        assert_eq!(rows.count(), 7);
+        assert_eq!(column_types(plan.findings()), ["column types:", "  id: string", "  n: int"]);
+        let row = plan.rows(Place::default()).unwrap().next().unwrap().unwrap();
+        assert_eq!(write_of(&Row::new(row, "c".into())).unwrap(), r#"  {"id":"a","n":1}"#);
     }
 }

@@ -315,19 +315,6 @@ async fn a_resumed_table_is_read_as_in_its_first_run() {
     }
 }
 
-#[tokio::test]
-async fn repeating_an_interrupted_import_stores_no_row_twice() {
-    let fake = Fake::start(1).await;
-    let text = "{\"n\":1}\n{\"n\":1}\n{\"n\":}\n{\"n\":2}\n";
-    // The rows of a batch are stored before its rejections are counted.
-    import(&fake, text, &["--limit", "3", "--max-rejected", "0"]).await.unwrap_err();
-    let report = import(&fake, text, &[]).await.unwrap();
-    assert_eq!((report.written, report.skipped, report.rejected), (1, 2, 1));
-    let numbers: Vec<i32> = fake.store().documents("c").iter().map(|one| one.get_i32("n").unwrap()).collect();
-    assert_eq!(numbers, [1, 1, 2]);
-    assert_eq!(import(&fake, text, &[]).await.unwrap().written, 3, "a finished import is forgotten");
-}
-
 fn teas(stock: i32) -> String {
     ["a", "b", "c"].map(|id| format!(r#"{{"_id":"{id}","name":"tea","stock":{stock}}}"#)).join("\n")
 }
@@ -362,9 +349,15 @@ async fn a_sale_during_an_import_that_ignores_the_base_drops_no_row() {
             read.map(|row| rows::Row::new(row.unwrap(), "c".into())).collect::<Vec<_>>()
         });
         let rows = reading.await.unwrap();
+        let shown: Vec<String> = rows.iter().filter_map(preview::write_of).collect();
+        assert_eq!(
+            shown,
+            [r#"  {"_id":"a","$set":{"name":"green"}}"#, r#"  {"_id":"b","$set":{"name":"black","stock":100}}"#]
+        );
 
         import(&fake, &teas(49), &["--conflict", "replace"]).await.unwrap();
-        let writer = Writer { client, conflict, dry_run: false, resumed: false, stable_ids: None, seeded_ids: None };
+        let writer =
+            Writer { client, conflict, dry_run: false, resumed: false, stable_ids: None, seeded_ids: OnceLock::new() };
         let done = writer.write(batch::Batch { number: 0, rows }).await;
         let item = |id: &str, name: &str, stock: i32| doc! {"_id": id, "name": name, "stock": stock};
         let expected = [item("a", "green", 49), item("b", "black", 100), item("c", "tea", 49)];

@@ -1,24 +1,35 @@
-//! Remembers an import until it has finished, so that repeating it after an interruption stores no row twice.
+//! Has the cluster remember an import until it has finished, so that repeating it after an interruption stores no row twice.
 //!
-//! The record is a file in the user's state directory. It has the seed from which rows without an `_id` get theirs.
+//! The record has the seed from which rows without an `_id` get theirs. An import whose rows all have one needs no record.
 
-use std::fs::{self, File};
-use std::io::{self, Write};
-use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::fs::File;
+use std::path::PathBuf;
 
-use yunbase_base::clock::now_ms;
-use yunbase_transfer::read::IdSeed;
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use tonic::Code;
+use yunbase_server_proto::{BeginImportRequest, FinishImportRequest};
+use yunbase_transfer::read::{Findings, IdSeed, ImportKey};
 
-/// Older records are deleted, because nobody is going to continue their imports.
-const LIFE: Duration = Duration::from_secs(30 * 24 * 3600);
+use crate::connection::Connection;
+use crate::environment::Environment;
+use crate::failure::CliError;
 
-/// The record of a running import.
+/// An import that has no record yet.
+pub(super) struct Unrecorded {
+    pub(super) target: Environment,
+    pub(super) collection: String,
+    pub(super) path: PathBuf,
+    pub(super) findings: Findings,
+}
+
+/// The cluster's record of an import.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct Unfinished {
-    path: PathBuf,
-    /// Locked, because an import that is still running must not be continued.
-    file: File,
-    pub(super) ids: SeededIds,
+    collection: String,
+    key: String,
+    id_seed: String,
+    is_stream: bool,
 }
 
 /// Gives the rows of one input their ids.
@@ -35,57 +46,40 @@ impl SeededIds {
     }
 }
 
-impl Unfinished {
-    /// Records an import of `source`, or continues one of the same content. Blocks while it reads the file.
-    pub(super) fn begin(env: &str, collection: &str, source: &Path) -> io::Result<Self> {
-        let mut name = blake3::Hasher::new();
-        name.update(format!("{env}\n{collection}\n").as_bytes());
-        let is_stream = source.as_os_str() == "-" || !source.is_file();
-        if !is_stream {
-            name.update_reader(File::open(source)?)?;
+impl Unrecorded {
+    /// Records the import, or continues one of the same input. A stream cannot be read ahead, so it is known by `first`, its first
+    /// document without an `_id`. Returns `None` if the node is too old to keep records.
+    pub(super) async fn begin(&self, first: Bytes) -> Result<Option<Unfinished>, CliError> {
+        let path = self.path.clone();
+        let is_stream = path.as_os_str() == "-" || !path.is_file();
+        let reading = tokio::task::spawn_blocking(move || match is_stream {
+            true => ImportKey::of(&first[..]),
+            false => File::open(path).and_then(ImportKey::of),
+        });
+        let read = reading.await.unwrap_or_else(|error| Err(std::io::Error::other(error)));
+        let key = read.map_err(|error| CliError::failed(format!("cannot read {}: {error}", self.path.display())))?;
+        let (collection, key) = (self.collection.clone(), key.finish(&self.findings));
+        let request =
+            BeginImportRequest { env: self.target.env.clone(), collection: collection.clone(), key: key.clone() };
+        match Connection::of_environment(&self.target).await?.begin_import(request).await {
+            Ok(response) => Ok(Some(Unfinished { collection, key, id_seed: response.id_seed, is_stream })),
+            Err(status) if status.code() == Code::Unimplemented => Ok(None),
+            Err(status) => Err(status.into()),
         }
-        let folder = folder().ok_or(io::ErrorKind::NotFound)?;
-        fs::create_dir_all(&folder)?;
-        delete_old(&folder)?;
-        let path = folder.join(name.finalize().to_hex().as_str());
-        let mut options = File::options();
-        #[cfg(unix)]
-        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-        let mut file = options.read(true).write(true).create(true).truncate(false).open(&path)?;
-        file.try_lock()?;
-        let seed = match io::read_to_string(&file)?.parse() {
-            Ok(seed) => seed,
-            Err(_) => {
-                let seed = IdSeed::new(now_ms());
-                file.write_all(seed.to_string().as_bytes())?;
-                file.sync_data()?;
-                seed
-            }
-        };
-        Ok(Self { path, file, ids: SeededIds { seed, is_stream } })
+    }
+}
+
+impl Unfinished {
+    pub(super) fn ids(&self) -> Result<SeededIds, CliError> {
+        let seed = self.id_seed.parse::<IdSeed>().map_err(CliError::failed)?;
+        Ok(SeededIds { seed, is_stream: self.is_stream })
     }
 
     /// Forgets the import, so that the same file can be added again on purpose.
-    pub(super) fn finish(self) -> io::Result<()> {
-        // Another import may have opened the file already.
-        self.file.set_len(0)?;
-        fs::remove_file(&self.path)
+    pub(super) async fn finish(self, target: &Environment) -> Result<(), CliError> {
+        let Self { collection, key, id_seed, .. } = self;
+        let request = FinishImportRequest { env: target.env.clone(), collection, key, id_seed };
+        Connection::of_environment(target).await?.finish_import(request).await?;
+        Ok(())
     }
-}
-
-fn folder() -> Option<PathBuf> {
-    let named = std::env::var_os("XDG_STATE_HOME").filter(|value| !value.is_empty()).map(PathBuf::from);
-    let state = named.or_else(|| Some(std::env::home_dir()?.join(".local").join("state")))?;
-    Some(state.join("yunbase").join("imports"))
-}
-
-fn delete_old(folder: &Path) -> io::Result<()> {
-    for entry in fs::read_dir(folder)?.flatten() {
-        let modified = entry.metadata().and_then(|metadata| metadata.modified());
-        if modified.is_ok_and(|time| time.elapsed().is_ok_and(|age| age > LIFE)) {
-            // Another import may have deleted it first.
-            let _ = fs::remove_file(entry.path());
-        }
-    }
-    Ok(())
 }

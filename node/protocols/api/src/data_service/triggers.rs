@@ -19,10 +19,12 @@ const TRIGGERS_MAX: usize = 1000;
 
 /// What happens to the triggers of a write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Choice {
+pub enum Choice {
+    /// They run.
     Run,
+    /// They do not see the write.
     Skip,
-    /// A bulk update that would run a trigger is refused.
+    /// A bulk update or a `$merge` that would run a trigger is refused.
     Ask,
 }
 

@@ -1,7 +1,7 @@
 //! `ReadFile`: a file as JSON lines. The first line has what was detected, and each further line has one row.
 
 use std::fs::File;
-use std::io::Write;
+use std::io::{Seek, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -14,7 +14,9 @@ use tokio::runtime::Handle;
 use yunbase_base::ejson::{Dialect, write_document};
 use yunbase_base::roles::{self, Action};
 use yunbase_net::status::status_of;
-use yunbase_transfer::read::{Change, Destination, Existing, IdSeed, Input, Message, Options, Place, inspect_for};
+use yunbase_transfer::read::{
+    Change, Destination, Existing, IdSeed, ImportKey, Input, Message, Options, Place, inspect_for,
+};
 
 use super::error::Error;
 use super::stored::Stored;
@@ -65,7 +67,7 @@ pub(super) async fn respond(State(transfers): State<Arc<Transfers>>, request: Re
 }
 
 fn read(
-    file: File,
+    mut file: File,
     parameters: &Parameters,
     destination: Option<Destination>,
     folder: PathBuf,
@@ -74,9 +76,12 @@ fn read(
     let options = Options { temporary_directory: Some(folder), ..parse_options(parameters.options.as_deref())? };
     let merges = destination.as_ref().is_some_and(|to| to.existing == Existing::Merge);
     let seed = parameters.id_seed.as_deref().map(str::parse::<IdSeed>).transpose().map_err(Error::invalid)?;
+    file.rewind()?;
+    let key = ImportKey::of(&file)?;
+    file.rewind()?;
     let input = Input::opened(file)?.named(&parameters.name);
     let plan = inspect_for(input, &options, destination)?;
-    writeln!(out, "{}", json!({"findings": plan.findings()}))?;
+    writeln!(out, "{}", json!({"findings": plan.findings(), "import_key": key.finish(plan.findings())}))?;
     let mut text = String::new();
     for row in plan.rows(Place::default())?.take(parameters.limit.unwrap_or(usize::MAX)) {
         let row = row?;

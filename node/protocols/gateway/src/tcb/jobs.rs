@@ -7,7 +7,7 @@ mod record;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bson::{RawDocumentBuf, doc};
+use bson::{RawDocumentBuf, doc, rawdoc};
 use bytes::Bytes;
 use futures::TryStreamExt as _;
 use serde_json::{Value, json};
@@ -16,6 +16,7 @@ use yunbase_auth::lease::Lease;
 use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::imports::UnfinishedImports;
 use yunbase_base::roles;
 use yunbase_base::system_store::Scope;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
@@ -42,6 +43,14 @@ static RUNNING: Semaphore = Semaphore::const_new(2);
 enum Work {
     Import { file: Box<FileRecord>, is_csv: bool, replaces: bool, stops_on_error: bool },
     Export { find: FindOp, path: FilePath, is_csv: bool },
+}
+
+/// A row of an import.
+struct ReadRow {
+    number: u64,
+    /// The `_id` is from the import's seed.
+    is_seeded: bool,
+    document: Result<RawDocumentBuf, Failure>,
 }
 
 /// A running job.
@@ -273,7 +282,8 @@ impl Task {
                 notes.push(note.to_owned());
             }
             notes.extend(notes_of(plan.findings()));
-            notes_sender.send(notes).ok();
+            let key = read::ImportKey::of(&content[..])?.finish(plan.findings());
+            notes_sender.send((notes, key)).ok();
             for row in plan.rows(read::Place::default())? {
                 if sender.blocking_send(row?).is_err() {
                     break;
@@ -281,35 +291,61 @@ impl Task {
             }
             Ok::<(), read::Refusal>(())
         });
-        self.notes = notes.await.unwrap_or_default();
+        let Ok((notes, key)) = notes.await else {
+            return reading.await.map_err(failed)?.map_err(|why| failed(why.message));
+        };
+        self.notes = notes;
+        let imports = UnfinishedImports::new(self.state.execute.clone(), self.state.limits.request_deadline);
+        let id_seed = imports.begin(&self.scope, &self.collection, &key, self.state.clock.now_unix_ms()).await?;
+        let seed = id_seed.parse::<read::IdSeed>().map_err(failed)?;
         let mut batch: Vec<read::Row> = Vec::new();
-        let mut new_ids = yunbase_base::ids::DocumentIds::default();
         let mut sent_bytes = 0;
         while rows.recv_many(&mut batch, BATCH_DOCUMENTS).await > 0 {
             let sizes = batch.iter().filter_map(|row| row.document.as_ref().ok());
             sent_bytes += sizes.map(|bytes| bytes.len() as u64).sum::<u64>();
             self.state.recorder.room().check_running_import(sent_bytes)?;
-            let now_ms = self.state.clock.now_unix_ms();
             let document_of = |row: read::Row| {
+                let (number, is_seeded) = (row.number, row.id_bytes.is_none());
                 let bytes = row.document.map_err(|why| failed(why.message));
                 let document = bytes.and_then(|bytes| RawDocumentBuf::from_bytes(bytes.to_vec()).map_err(failed));
-                (row.number, document.and_then(|document| with_id(&document, None, || new_ids.next(now_ms))))
+                let document = document.and_then(|document| with_id(&document, None, || seed.id(number, &[])));
+                ReadRow { number, is_seeded, document }
             };
             let documents: Vec<_> = batch.drain(..).map(document_of).collect();
             if !replaces && self.insert_all(&documents).await? {
                 continue;
             }
-            for (number, document) in documents {
-                let outcome = async { self.write(document?, replaces).await }.await;
+            for ReadRow { number, is_seeded, document } in documents {
+                let outcome = match document {
+                    Ok(document) if is_seeded => self.insert_once(document).await,
+                    Ok(document) => self.write(document, replaces).await,
+                    Err(failure) => Err(failure),
+                };
                 self.count(number, outcome, stops_on_error)?;
             }
         }
-        reading.await.map_err(failed)?.map_err(|why| failed(why.message))
+        reading.await.map_err(failed)?.map_err(|why| failed(why.message))?;
+        imports.finish(&self.scope, &self.collection, &key, &id_seed).await
+    }
+
+    /// Inserts a row whose `_id` is from the import's seed. A document that has this `_id` is the row, stored by an unfinished import.
+    async fn insert_once(&self, document: RawDocumentBuf) -> Result<(), Failure> {
+        let filter = rawdoc! { "_id": document.get_str("_id").unwrap_or_default() };
+        let failure = match self.write(document, false).await {
+            Err(failure) if failure.code == ErrorCode::DatabaseDuplicateWrite => failure,
+            outcome => return outcome,
+        };
+        // A unique index refuses a row with the same code.
+        let find = FindOp { filter, projection: rawdoc! { "_id": 1 }, ..FindOp::default() };
+        match self.execute(Op::Find { collection: self.collection.clone(), find }).await? {
+            OpReply::Found { documents, .. } if !documents.is_empty() => Ok(()),
+            _ => Err(failure),
+        }
     }
 
     /// Tries a batch as one write. `false` means that it has stored nothing.
-    async fn insert_all(&mut self, rows: &[(u64, Result<RawDocumentBuf, Failure>)]) -> Result<bool, Failure> {
-        let documents: Option<Vec<_>> = rows.iter().map(|(_, document)| document.clone().ok()).collect();
+    async fn insert_all(&mut self, rows: &[ReadRow]) -> Result<bool, Failure> {
+        let documents: Option<Vec<_>> = rows.iter().map(|row| row.document.clone().ok()).collect();
         let is_small =
             |all: &Vec<RawDocumentBuf>| all.iter().map(|one| one.as_bytes().len()).sum::<usize>() <= BATCH_BYTES;
         let Some(documents) = documents.filter(is_small) else {

@@ -3,6 +3,7 @@ import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
 import { useChange } from '@/api/hooks';
+import type { Triggers } from '@/api/transport';
 import type { RunScriptResponse } from '@/api/types';
 import { useAccess } from '@/app/access';
 import { Page } from '@/app/Page';
@@ -14,6 +15,7 @@ import { Dialog } from '@/ui/Dialog';
 import { ErrorNote } from '@/ui/notes';
 import { Text } from '@/ui/Text';
 import { useCollections } from '../collections/useCollections';
+import { TriggerChoice } from '../documents/TriggerChoice';
 import { ScriptResult } from './ScriptResult';
 import styles from './script.module.css';
 
@@ -23,6 +25,18 @@ interface Script {
   env: string;
   script: string;
   user: string;
+}
+
+interface Change extends Script {
+  collection: string;
+  triggers: Triggers | undefined;
+}
+
+async function apply({ collection, ...request }: Change): Promise<RunScriptResponse> {
+  // It fails where the cluster cannot skip them.
+  if (request.triggers === 'skip')
+    await call('Bulk/CheckTriggers', { env: request.env, collection, updates: true, triggers: 'skip' });
+  return call('Trials/RunScript', request);
 }
 
 /** The last script of each environment, which survives a visit to its trace or to the rules. */
@@ -41,7 +55,7 @@ export default function ScriptPage({ env }: { env: string }) {
   };
 
   const dryRun = useChange((request: Script) => call('Trials/RunScript', { ...request, dryRun: true }), { quiet: true });
-  const change = useChange((request: Script) => call('Trials/RunScript', request), { refreshes: ['Data/Execute'], quiet: true });
+  const change = useChange(apply, { refreshes: ['Data/Execute'], quiet: true });
   const isPending = dryRun.isPending || change.isPending;
   const counted = dryRun.data?.isChange && !dryRun.data.code ? dryRun.data : undefined;
   const refusal = whyNot('data.read') ?? (script.trim() ? undefined : t('scriptFirst'));
@@ -79,9 +93,9 @@ export default function ScriptPage({ env }: { env: string }) {
           counted={counted}
           user={dryRun.variables.user}
           onCancel={dryRun.reset}
-          onConfirm={() => {
+          onConfirm={(triggers) => {
             // The text that was counted, which the editor may no longer have.
-            if (dryRun.variables) change.mutate(dryRun.variables);
+            if (dryRun.variables) change.mutate({ ...dryRun.variables, collection: counted.collection, triggers });
             dryRun.reset();
           }}
         />
@@ -93,12 +107,13 @@ export default function ScriptPage({ env }: { env: string }) {
 interface ConfirmProps {
   counted: RunScriptResponse;
   user: string;
-  onConfirm: () => void;
+  onConfirm: (triggers: Triggers | undefined) => void;
   onCancel: () => void;
 }
 
-function Confirm({ counted: { action, collection, matched }, user, onConfirm, onCancel }: ConfirmProps) {
-  const { t } = useTranslation(['script', 'common']);
+function Confirm({ counted: { action, collection, matched, triggers = [] }, user, onConfirm, onCancel }: ConfirmProps) {
+  const { t } = useTranslation(['script', 'common', 'data']);
+  const [choice, setChoice] = useState<Triggers>();
   const { whyNot } = useAccess();
   const kind = CHANGES.find((one) => one === action) ?? 'update';
   return (
@@ -109,7 +124,11 @@ function Confirm({ counted: { action, collection, matched }, user, onConfirm, on
       onClose={onCancel}
       actions={
         <>
-          <Button kind={kind === 'add' ? 'primary' : 'danger'} whyNot={whyNot('data.write')} onPress={onConfirm}>
+          <Button
+            kind={kind === 'add' ? 'primary' : 'danger'}
+            whyNot={whyNot('data.write') ?? (triggers.length && !choice ? t('data:triggers.chooseFirst') : undefined)}
+            onPress={() => onConfirm(choice)}
+          >
             {t('apply')}
           </Button>
           <Button onPress={onCancel}>{t('common:cancel')}</Button>
@@ -124,6 +143,7 @@ function Confirm({ counted: { action, collection, matched }, user, onConfirm, on
           <Text>{t('rulesApply', { user })}</Text>
         </p>
       )}
+      <TriggerChoice triggers={triggers} value={choice} onChange={setChoice} />
     </Dialog>
   );
 }

@@ -20,7 +20,7 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 const SILENCE_MS_MAX: u64 = 20_000;
 /// How long a reader waits for another heartbeat, because the clocks of two nodes may differ.
 const CONFIRMATION_WAIT: Duration = Duration::from_secs(3);
-pub(super) const INTERRUPTED: &str = "the job was interrupted, because its node stopped or lost contact with the cluster; an import may have stored more rows than `record_success`, so check the collection before starting it again";
+pub(super) const INTERRUPTED: &str = "the job was interrupted, because its node stopped or lost contact with the cluster; an import may have stored more rows than `record_success`, and importing the same file again stores none twice";
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct Job {

@@ -55,7 +55,7 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
     if (!source) return;
     onClose();
     void startTask({ env, collection, label: t('import.label', { name: source.file.name }) }, (control) =>
-      importFile(source, { env, collection, policy, operation: newOperation(), triggers: choice }, control),
+      importFile(source, previewed?.importKey, { env, collection, policy, operation: newOperation(), triggers: choice }, control),
     );
   };
 

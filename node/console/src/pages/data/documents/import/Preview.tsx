@@ -10,7 +10,7 @@ import { at } from '@/values/value';
 import styles from '../documents.module.css';
 import { problemText } from '../transfer/problem';
 import { reasonText } from './reasons';
-import type { Findings } from './rows';
+import { type Findings, writeOf } from './rows';
 import type { Previewed } from './usePreview';
 
 /** The documents that are shown. */
@@ -26,14 +26,17 @@ interface TypesProps {
   onTypes: (types: string[]) => void;
 }
 
-/** What was detected in a file, and its first documents as they would be stored. */
+/** What was detected in a file, and the first documents or updates that an import would write. */
 export function Preview({ previewed, onInfer, ...typing }: { previewed: Previewed; onInfer: () => void } & TypesProps) {
   const { t } = useTranslation('data');
   const format = useFormat();
   const { of, findings, rows, error } = previewed;
   const wrong = rows.filter(({ document }) => !document);
   // By their numbers, as the problems are.
-  const documents = rows.flatMap(({ number, document }) => (document ? [[String(number), document] as const] : []));
+  const documents = rows.flatMap((row) => {
+    const written = writeOf(row);
+    return written ? [[String(row.number), written] as const] : [];
+  });
   const numeric = numericTextColumns(previewed, typing.types);
   const facts = [
     findings?.format.toUpperCase(),

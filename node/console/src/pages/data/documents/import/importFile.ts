@@ -2,7 +2,7 @@
 import { call } from '@/api/call';
 import { isError } from '@/api/error';
 import type { Triggers } from '@/api/transport';
-import type { CheckTriggersRequest } from '@/api/types';
+import type { CheckTriggersRequest, FinishImportRequest } from '@/api/types';
 import { notify } from '@/app/notify';
 import { i18next } from '@/i18n';
 import { toLine } from '@/values/text';
@@ -10,7 +10,6 @@ import type { Control, Outcome } from '../tasks';
 import { LongText } from '../transfer/longText';
 import { reasonText } from './reasons';
 import { type Row, read, type Source } from './rows';
-import { begin, finish } from './unfinished';
 import { type Target, type Written, writeRows } from './write';
 
 /** The most rows in one request. */
@@ -36,8 +35,15 @@ export function triggersRequest({ env, collection, policy }: Target, triggers: T
   return { env, collection, updates: policy === 'replace' || policy === 'merge', triggers };
 }
 
-/** Imports a file. Ends early when somebody stops it; what is written by then stays. */
-export async function importFile(source: Source, target: Target, control: Control): Promise<Outcome> {
+/** Has the cluster record an import, or continues an unfinished one of the same file. A node of the previous release keeps no record. */
+async function begin({ env, collection }: Target, key: string | undefined): Promise<FinishImportRequest | undefined> {
+  if (!key) return undefined;
+  const { idSeed } = await call('Bulk/BeginImport', { env, collection, key }, { repeatable: true });
+  return { env, collection, key, idSeed };
+}
+
+/** Imports the file that has `key`. Ends early when somebody stops it; what is written by then stays, and is not stored again by a repetition. */
+export async function importFile(source: Source, key: string | undefined, target: Target, control: Control): Promise<Outcome> {
   const counts = { written: 0, skipped: 0, rejected: 0 };
   const rejects = new LongText();
   const reject = ({ number, line, text, document }: Row, reason: unknown): void => {
@@ -49,7 +55,8 @@ export async function importFile(source: Source, target: Target, control: Contro
     await call('Bulk/CheckTriggers', triggersRequest(target, target.triggers));
     await checkRoom({ env: target.env, importBytes: source.file.size });
     let checkedAt = performance.now();
-    const { findings, parts } = await read({ ...source, idSeed: begin(source) }, control.signal);
+    const record = await begin(target, key);
+    const { findings, parts } = await read({ ...source, idSeed: record?.idSeed }, control.signal);
     const policy = findings.inserts_only ? 'reject' : target.policy;
     for await (const { rows, share } of parts) {
       for (let at = 0; at < rows.length; at += BATCH_ROWS) {
@@ -68,7 +75,7 @@ export async function importFile(source: Source, target: Target, control: Contro
         if (!(await control.goesOn({ documents: counts.written + counts.skipped + counts.rejected, share }))) return;
       }
     }
-    finish(source);
+    if (record) await call('Bulk/FinishImport', record, { repeatable: true });
   };
   try {
     await writeAll();

@@ -1,7 +1,7 @@
 // The rows of a file as documents. A node reads the file with the importer that the CLI uses.
 import type { BsonDocument } from '@/api/types';
 import { parseJson } from '@/values/json';
-import { decode, type Value } from '@/values/value';
+import { at, decode, type Value } from '@/values/value';
 import { type Problem, Refusal } from '../transfer/problem';
 import { send } from '../transfer/send';
 
@@ -14,7 +14,7 @@ export interface Source {
   file: File;
   options: Options;
   /** Gives an `_id` to each row that has none. */
-  idSeed?: string;
+  idSeed?: string | undefined;
 }
 
 /** What was detected. */
@@ -67,6 +67,8 @@ export interface Row extends Changes {
 
 export interface Reading {
   findings: Findings;
+  /** Identifies the file to `Bulk/BeginImport`. A node of the previous release sends none. */
+  importKey: string | undefined;
   /** Some rows at a time, with the share of all rows that has been returned. */
   parts: AsyncGenerator<{ rows: Row[]; share: number }>;
 }
@@ -79,14 +81,23 @@ export async function read({ env, file, options, idSeed }: Source, signal: Abort
   const query = { env, name: file.name, options: JSON.stringify(options), ...(limit ? { limit: String(limit) } : {}) };
   const result = await send('ReadFile', idSeed ? { ...query, id_seed: idSeed } : query, file, signal);
   const first = await linesFrom(result, 0);
-  const { findings } = JSON.parse(first.lines.shift() ?? '') as { findings: Findings };
+  const head = JSON.parse(first.lines.shift() ?? '') as { findings: Findings; import_key?: string };
   async function* parts(): Reading['parts'] {
     for (let part = first; ; part = await linesFrom(result, part.end)) {
       yield { rows: part.lines.map(rowOf), share: part.end / result.size };
       if (part.end >= result.size) return;
     }
   }
-  return { findings, parts: parts() };
+  return { findings: head.findings, importKey: head.import_key, parts: parts() };
+}
+
+/** What an import writes for a row, if anything. The unedited cells of a row with a change may be out of date, and are not written. */
+export function writeOf({ document, change }: Row): Value | undefined {
+  if (!change) return document;
+  if (typeof change !== 'object') return undefined;
+  const [id, update] = [at(document, '_id'), decode(change.update)];
+  if (change.replace || !id || update.type !== 'object') return update;
+  return { ...update, fields: [['_id', id], ...update.fields] };
 }
 
 /** At least one whole line from the offset `start`, and the offset after the last. */

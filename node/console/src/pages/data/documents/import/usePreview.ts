@@ -9,16 +9,17 @@ const ROWS = 100;
 export interface Previewed {
   of: Source;
   findings?: Findings;
+  importKey?: string | undefined;
   rows: Row[];
   error?: unknown;
 }
 
 async function preview(of: Source, signal: AbortSignal): Promise<Previewed> {
   try {
-    const { findings, parts } = await read(of, signal, ROWS);
+    const { findings, importKey, parts } = await read(of, signal, ROWS);
     const rows: Row[] = [];
     for await (const part of parts) rows.push(...part.rows);
-    return { of, findings, rows };
+    return { of, findings, importKey, rows };
   } catch (error) {
     return { of, rows: [], error };
   }
