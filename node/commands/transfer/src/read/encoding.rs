@@ -135,16 +135,14 @@ pub(super) fn doubt(mut reader: impl BufRead) -> io::Result<Option<Refusal>> {
     }))
 }
 
-/// Whether the bytes of `line` can be Chinese text in `encoding`. They cannot if they are invalid, if they put a Chinese
-/// character inside a Latin word (`M眉ller`), or if they have a rare character where UTF-8 has a word or a symbol.
+/// Whether the bytes of `line` can be Chinese text in `encoding`. They cannot if they are invalid, or if they have a rare
+/// character where UTF-8 has a word or a symbol. The place of a common character proves nothing: `a猫b` has the bytes of `aèb`.
 fn may_be_chinese(line: &str, encoding: Known) -> bool {
     let Some(chinese) = encoding.decode_without_bom_handling_and_without_replacement(line.as_bytes()) else {
         return false;
     };
     let characters: Vec<char> = line.chars().collect();
-    // The end of a word proves nothing: `Kitty猫` has the bytes of `Kittyè`.
-    let is_inside_word = |three: &[char]| matches!(three, ['A'..='Z' | 'a'..='z', 'ß'..='ö' | 'ø'..='ÿ', 'a'..='z']);
-    // Neither does a single letter, because a name may have a rare character.
+    // A single letter is no word, because a name may have a rare character.
     let is_word = |pair: &[char]| {
         matches!(
             pair,
@@ -157,7 +155,7 @@ fn may_be_chinese(line: &str, encoding: Known) -> bool {
     };
     let is_symbol = |character: &char| matches!(character, '\u{2000}'..='\u{303f}' | '\u{10000}'..);
     let has_word = characters.windows(2).any(is_word) || characters.iter().any(is_symbol);
-    !characters.windows(3).any(is_inside_word) && (!has_word || chinese.chars().all(is_in_general_use))
+    !has_word || chinese.chars().all(is_in_general_use)
 }
 
 /// Whether `character` is ASCII, a Chinese character or punctuation of GB 2312, or frequently used in Big5.

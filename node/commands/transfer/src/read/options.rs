@@ -111,7 +111,7 @@ pub struct Options {
     /// Line or sheet row that has the column names; everything above it is skipped [default: detected]
     #[arg(long, value_name = "LINE")]
     pub header_row: Option<u64>,
-    /// Number of rows to skip at the end of a table, such as totals [default: 0]
+    /// Number of rows to skip at the end of a table, such as totals; required if the last row is labeled as totals
     #[arg(long, value_name = "ROWS")]
     pub footer_rows: Option<u8>,
     /// Column names for a table without a header, or to replace those of --header-row; `a.b` is a nested field

@@ -167,7 +167,7 @@ pub(super) fn inspect(
     let records = records.filled_by(filler.as_ref());
     let explain = |refusal| header.explain(refusal);
     let last = scan(records, &mut shape, &mut surveys, &context, findings).map_err(explain)?;
-    shape.conclude(&last, findings).map_err(explain)?;
+    shape.conclude(&last, options.footer_rows, findings).map_err(explain)?;
     if let Origin::Sheet(name) = &origin
         && (shape.has_gaps || shape.rows == 0)
     {

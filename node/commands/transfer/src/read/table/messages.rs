@@ -303,11 +303,13 @@ pub(super) fn rows_padded(count: u64, line: u64) -> Message {
     )
 }
 
-pub(super) fn totals_row(line: u64) -> Message {
+pub(super) fn totals_row(line: u64, label: &str) -> Message {
+    let label = excerpt(label);
     message!(
         "totals_row",
-        "the last row, on line {line}, looks like totals but is imported; use --footer-rows 1 to skip it",
-        line
+        "the last row, on line {line}, begins with {label:?} and may hold totals; remove it, skip it with --footer-rows 1, or import it with --footer-rows 0",
+        line,
+        label
     )
 }
 

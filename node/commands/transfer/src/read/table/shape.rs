@@ -5,7 +5,8 @@ use super::record::{Cell, Record};
 use crate::read::{Findings, Refusal};
 
 /// What the first cell of a row of totals says, in lower case.
-const TOTALS: [&str; 9] = ["total", "totals", "grand total", "sum", "合计", "总计", "小计", "合計", "總計"];
+const TOTALS: [&str; 11] =
+    ["total", "totals", "subtotal", "grand total", "sum", "合计", "总计", "小计", "汇总", "合計", "總計"];
 
 /// What the first pass has seen of the widths of the rows.
 #[derive(Default)]
@@ -83,7 +84,12 @@ impl Shape {
     }
 
     /// `last` is the last row of data.
-    pub(super) fn conclude(&self, last: &Record, findings: &mut Findings) -> Result<(), Refusal> {
+    pub(super) fn conclude(
+        &self,
+        last: &Record,
+        footer_rows: Option<u8>,
+        findings: &mut Findings,
+    ) -> Result<(), Refusal> {
         // A few long rows are rejected one by one. If most are long, the header is at fault.
         if let Some(refusal) = &self.first_overflow
             && self.overflowing_rows * 2 > self.rows
@@ -94,8 +100,14 @@ impl Shape {
             return Err(messages::code_fence(last.line));
         }
         let label = last.iter().find(Cell::is_filled).map(Cell::to_text);
-        let label = label.unwrap_or_default().to_lowercase();
-        let is_totals = TOTALS.contains(&label.trim().trim_end_matches([':', '：']));
+        let label = label.unwrap_or_default();
+        // Only the author knows whether such a row is data.
+        if footer_rows.is_none()
+            && self.rows > 1
+            && TOTALS.contains(&label.to_lowercase().trim().trim_end_matches([':', '：']))
+        {
+            return Err(messages::totals_row(last.line, &label));
+        }
         let notes = [
             (self.rows == 0).then(messages::no_rows),
             (self.blank_rows > 0).then(|| messages::rows_blank(self.blank_rows)),
@@ -104,7 +116,6 @@ impl Shape {
             (1..self.rows - self.overflowing_rows)
                 .contains(&self.padded_rows)
                 .then(|| messages::rows_padded(self.padded_rows, self.first_padded_line)),
-            is_totals.then(|| messages::totals_row(last.line)),
         ];
         findings.notes.extend(notes.into_iter().flatten());
         findings.rows = Some(self.rows);

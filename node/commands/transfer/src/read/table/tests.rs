@@ -77,7 +77,9 @@ fn each_guess_can_be_overridden() {
     assert_eq!(first(text, "--fields p,q --header-row 2").get("p").cloned().unwrap(), "1".into());
     assert_refused(text, "--header-row 9", "header_missing", "line 9");
     let totals = "a,n\nx,1\n合计,1\n";
-    assert_eq!(import(totals, "").notes(), ["totals_row"]);
+    assert_refused(totals, "", "totals_row", "line 3, begins with \"合计\"");
+    assert_refused("a,b,n\nx,y,1\n,Total:,1\n", "", "totals_row", "--footer-rows 1");
+    assert_eq!(import(totals, "--footer-rows 0").rows.len(), 2);
     assert_eq!(import(totals, "--footer-rows 1").rows.len(), 1);
     let fenced = "```csv\n_id,n\nx,1\ny,2\n```\n";
     assert_refused(fenced, "", "code_fence", "line 5");
