@@ -13,6 +13,7 @@ use crate::catalog::{Collection, Index};
 use crate::command::{Command, WriteOp};
 use crate::draft::Draft;
 use crate::error::{Error, Result};
+use crate::fence::{RUNS, is_awaited};
 use crate::history::Author;
 use crate::index_entries;
 use crate::keys::{self, CollectionId, IndexId};
@@ -27,6 +28,9 @@ use crate::value::compare::rank;
 use crate::value::key::prefix_successor;
 use crate::value::{Path, encode_value, index_values};
 use crate::write::{Failure, Writer};
+
+/// The records of calls that one search passes over. Behind more of them, nothing expires until their trigger has advanced.
+const AWAITED_MAX: usize = 20_000;
 
 /// The positions of a collection's time-to-live indexes that hold all their documents, with the time to live.
 pub(crate) fn indexes(collection: &Collection) -> impl Iterator<Item = (usize, u32)> {
@@ -95,11 +99,18 @@ fn candidates(
     let direction = if descending { Direction::Backward } else { Direction::Forward };
     let range = expired_range(index, descending, expired_to)?;
     let mut ids: Vec<ByteBuf> = Vec::new();
-    let mut bytes = 0;
+    let (mut bytes, mut awaited) = (0, 0);
     let mut cursor = snapshot.view.scan(Family::Index, &range, direction);
-    while ids.len() < STEP_DOCUMENTS_MAX && cursor.advance()? {
+    while ids.len() < STEP_DOCUMENTS_MAX && awaited < AWAITED_MAX && cursor.advance()? {
         let id = index_entries::entry_id(index, cursor.key(), cursor.value())?;
         let document = snapshot.view.get(Family::Docs, &keys::document(collection.id, id))?;
+        if &*collection.name == RUNS
+            && let Some(record) = &document
+            && is_awaited(snapshot, &collection.env, record)?
+        {
+            awaited += 1;
+            continue;
+        }
         bytes += document.map_or(0, |document| document.len());
         if bytes > STEP_BYTES_MAX && !ids.is_empty() {
             break;

@@ -5,9 +5,12 @@
 //!
 //! This module reads and writes only the fields named below. `yunbase-functions` owns the rest of a record.
 
+mod awaited;
+
 use bson::{DateTime, RawDocument, RawDocumentBuf, cstr, rawdoc};
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::awaited::is_awaited;
 use crate::apply::{self, Executed, Place};
 use crate::change_log::ChangeKind;
 use crate::draft::Draft;
@@ -22,6 +25,8 @@ use crate::{keys, mutant};
 pub const LEVEL: u32 = 6;
 /// The records of idempotent calls.
 pub const RUNS: &str = "_sys.function_runs";
+/// The timers of functions. The database reads the `due` of each.
+pub const TIMERS: &str = "_sys.function_timers";
 /// The field with the [token](Fence::token) of the only attempt that may write.
 pub const TOKEN: &str = "token";
 /// The mark, which nothing removes: the call's operation in the history, or an empty string while it has none.

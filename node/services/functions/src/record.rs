@@ -17,7 +17,7 @@ pub const LOGS: &str = yunbase_base::collections::FUNCTION_LOGS;
 /// Idempotent calls: [`RunRecord`].
 pub const RUNS: &str = yunbase_base::functions::results::RUNS;
 /// Timers of live versions: [`TimerRecord`].
-pub const TIMERS: &str = "_sys.function_timers";
+pub const TIMERS: &str = yunbase_docdb_core::fence::TIMERS;
 /// Database triggers and their change log positions: [`ChangeRecord`].
 pub const CHANGES: &str = yunbase_docdb_core::backlog::TRIGGERS;
 /// Undeliverable changes: [`DeadLetter`].

@@ -200,7 +200,7 @@ fn request_prefix((function, trigger, position): (&str, &str, &str)) -> String {
 }
 
 /// The call for a change, given by its function, trigger and position, after `failed` attempts. Each attempt has its own
-/// request id, because reusing one would return its stored failure.
+/// request id, because reusing one would return its stored failure. The database parses it, to keep the record until the trigger has passed the change.
 pub(crate) fn attempt(env: &str, change: (&str, &str, &str), failed: i64, event: Bytes) -> FunctionCall {
     FunctionCall {
         env: env.to_owned(),

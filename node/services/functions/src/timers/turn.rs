@@ -139,6 +139,7 @@ impl Turn<'_> {
             caller: Caller::System,
             depth: 0,
             address: None,
+            // The database parses it, to keep the record of the call until the timer has advanced.
             request_id: format!("timer:{}:{}:{due_ms}", record.function, record.timer.name),
             once: true,
             deadline: Instant::now() + BACKGROUND_CALL_TIME,
