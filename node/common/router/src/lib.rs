@@ -24,6 +24,7 @@ mod leadership;
 pub mod maintenance;
 mod map_lease;
 mod map_sync;
+mod misses;
 mod notes;
 mod outcome;
 mod output;
@@ -180,7 +181,11 @@ impl Router {
     pub(crate) async fn run(&self, call: Call) -> Result<OpReply, Failure> {
         let followed = self.followed(&call.caller, &call.env, &call.request_id, &call.op);
         let is_bulk = call.op.is_bulk();
+        let watched = misses::Watched::of(&call.op);
         let outcome = self.follow(followed, std::pin::pin!(self.route(call))).await;
+        if let Some(watched) = watched {
+            watched.end(&outcome);
+        }
         outcome.map_err(|failure| if is_bulk { outcome::of_bulk_write(failure) } else { failure })
     }
 

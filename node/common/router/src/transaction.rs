@@ -24,6 +24,7 @@ use yunbase_rules::{Denial, subject_of};
 use crate::Router;
 use crate::forward::ForwardError;
 use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse};
+use crate::misses::Watched;
 use crate::transactions::{CONFLICT, FAIL, Registry, conflict};
 use inside::InTransaction;
 
@@ -40,11 +41,15 @@ impl Router {
 
     /// Carries out one step of a transaction, on the node where it lives.
     pub async fn transact(&self, call: TransactionCall) -> Result<OpReply, Failure> {
-        let followed = match &call.step {
-            Step::Run(op) => self.followed(&call.caller, &call.env, &call.request_id, op),
-            Step::Commit | Step::Abort => None,
+        let (followed, watched) = match &call.step {
+            Step::Run(op) => (self.followed(&call.caller, &call.env, &call.request_id, op), Watched::of(op)),
+            Step::Commit | Step::Abort => (None, None),
         };
-        self.follow(followed, std::pin::pin!(self.route_step(call))).await
+        let outcome = self.follow(followed, std::pin::pin!(self.route_step(call))).await;
+        if let Some(watched) = watched {
+            watched.end(&outcome);
+        }
+        outcome
     }
 
     async fn route_step(&self, call: TransactionCall) -> Result<OpReply, Failure> {

@@ -93,6 +93,8 @@ struct State {
     is_marked: bool,
     /// Whether a function of the attempt has timed out, crashed or met an error of the cluster.
     is_interrupted: bool,
+    /// The collections in which a request has matched nothing, if they are recorded. Only those that exist are listed.
+    misses: Option<Vec<String>>,
     verdict: Option<Verdict>,
     /// The longest wait for a read while the node was isolated.
     stalled: Duration,
@@ -290,6 +292,16 @@ impl CallFence {
         self.state.lock().is_interrupted = true;
     }
 
+    /// Begins to record the collections in which requests match nothing.
+    pub(crate) fn record_misses(&self) {
+        self.state.lock().misses = Some(Vec::new());
+    }
+
+    /// Ends that, and returns them.
+    pub(crate) fn take_misses(&self) -> Vec<String> {
+        self.state.lock().misses.take().unwrap_or_default()
+    }
+
     /// Notes that the call belongs to another attempt, and returns the failure for this one's requests.
     pub(crate) fn supersede(&self) -> Failure {
         self.state.lock().verdict.get_or_insert(Verdict::Superseded);
@@ -332,6 +344,17 @@ impl Fence for CallFence {
 
     fn note_write(&self) {
         self.state.lock().is_marked = true;
+    }
+
+    fn records_misses(&self) -> bool {
+        self.state.lock().misses.is_some()
+    }
+
+    fn note_miss(&self, collection: String) {
+        let mut state = self.state.lock();
+        if let Some(misses) = state.misses.as_mut().filter(|misses| !misses.contains(&collection)) {
+            misses.push(collection);
+        }
     }
 
     fn note_failure(&self, failure: &Failure) {

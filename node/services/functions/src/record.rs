@@ -254,7 +254,8 @@ pub struct RunRecord {
     /// `{caller}/{function}/{request id}`.
     #[serde(rename = "_id")]
     pub id: String,
-    /// When it was claimed or ended: the database removes the record some time after.
+    /// When it was claimed or ended: the database removes the record some time after. A record with
+    /// [misses](yunbase_base::functions::results::MISSED) has a later time, so that it lasts longer.
     pub at: bson::DateTime,
     /// The node that runs it.
     pub node: i64,

@@ -24,10 +24,10 @@ use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{Arrival, Effect, FunctionAnswer, FunctionCall, Source};
-use yunbase_base::functions::limits::LEASE;
-use yunbase_base::functions::results::{DISCARDED, EXPLICIT_BYTES, KeyKind, SMALL_BYTES_MAX};
-use yunbase_base::mutant;
+use yunbase_base::functions::limits::{LEASE, MISS_LIFE, RUN_LIFE};
+use yunbase_base::functions::results::{DISCARDED, EXPLICIT_BYTES, KeyKind, MISSED, SMALL_BYTES_MAX};
 use yunbase_base::system_store::{Scope, SystemStore, raw};
+use yunbase_base::{mutant, retention};
 
 pub use self::cut_off::CutOffCall;
 pub(crate) use self::tokens::Token;
@@ -290,6 +290,17 @@ impl Runs {
         }
         if token.is_interrupted() {
             fields.insert("interrupted", true);
+        }
+        if let Some(cause) = call.cause
+            && let Some(misses) = token.misses.get().filter(|misses| !misses.is_empty())
+        {
+            let now_ms = self.clock.now_unix_ms();
+            // A record expires by its time.
+            let at_ms = now_ms + retention::limited(MISS_LIFE.saturating_sub(RUN_LIFE)).as_millis() as i64;
+            fields.insert("at", bson::DateTime::from_millis(at_ms));
+            fields.insert(MISSED, misses.clone());
+            fields.insert("missed_ms", now_ms);
+            fields.insert("cause", cause.operation(0).cast_signed());
         }
         let bytes = match outcome {
             RunOutcome::Returned { result, .. } => result.len(),

@@ -29,6 +29,14 @@ pub trait Fence: Any + Send + Sync {
     /// Learns that a write with its stamp has been applied, and has therefore stored the mark.
     fn note_write(&self) {}
 
+    /// Whether the attempt records the collections in which its requests match nothing.
+    fn records_misses(&self) -> bool {
+        false
+    }
+
+    /// Learns that a query, an update or a removal has matched no document of `collection`.
+    fn note_miss(&self, _collection: String) {}
+
     /// Learns that a request of the function has failed.
     fn note_failure(&self, _failure: &Failure) {}
 }

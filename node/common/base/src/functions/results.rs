@@ -12,6 +12,9 @@ pub const RUNS: &str = yunbase_docdb_core::fence::RUNS;
 pub const SMALL_BYTES_MAX: usize = 256;
 /// The field with the size of a larger result of an [explicit key](KeyKind::Explicit). The database keeps its sum.
 pub const EXPLICIT_BYTES: &str = "explicit_bytes";
+/// The field with the collections in which a request matched nothing, if a notice or a change has caused the call. Such a record also
+/// has the first operation of its `cause`, and the time of its end in `missed_ms`.
+pub const MISSED: &str = "missed";
 /// The message of the error that replaces a result.
 pub const DISCARDED: &str = "the call has already run, and its result was discarded to save space";
 

@@ -151,7 +151,11 @@ impl Calls {
         let Some(fence) = fence else {
             return running.await;
         };
+        if call.cause.is_some() {
+            fence.record_misses();
+        }
         let ended = self.0.fences.run(fence, running).await;
+        token.misses.get_or_init(|| fence.take_misses());
         if fence.is_interrupted() {
             token.interrupt();
         }

@@ -1,8 +1,8 @@
 //! The tokens of the attempts that this process runs. They tell such an attempt from one that an earlier process has left behind.
 
 use std::collections::HashSet;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 
@@ -14,6 +14,8 @@ pub(super) struct Tokens(Arc<Mutex<HashSet<i64>>>);
 pub(crate) struct Token {
     pub(crate) value: i64,
     is_interrupted: AtomicBool,
+    /// The collections in which its requests have matched nothing, for the record.
+    pub(crate) misses: OnceLock<Vec<String>>,
     all: Tokens,
 }
 
@@ -21,7 +23,7 @@ impl Tokens {
     pub(super) fn issue(&self) -> Token {
         let value = rand::random();
         self.0.lock().insert(value);
-        Token { value, is_interrupted: AtomicBool::new(false), all: self.clone() }
+        Token { value, is_interrupted: AtomicBool::new(false), misses: OnceLock::new(), all: self.clone() }
     }
 
     pub(super) fn is_held(&self, value: i64) -> bool {

@@ -1,8 +1,11 @@
 //! Reads the notices whose functions may have written the changes that are taken back, and what they wrote.
 
+use std::collections::HashMap;
+
 use bson::{DateTime, Document, doc};
 use serde::Deserialize;
 use serde_json::Value;
+use yunbase_base::functions::results::{MISSED, RUNS};
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_docdb_core::history::{Cause, Effects, Request, Trace, word};
 
@@ -13,7 +16,9 @@ use crate::records::{ABANDONED_MS, NOTICES};
 
 /// The notices of one request.
 const PAGE: usize = 200;
-/// Most notices in memory.
+/// The records of calls in one request.
+const MISSES_PAGE: usize = 1000;
+/// Most notices in memory, and most misses.
 const DELIVERIES_MAX: usize = 200_000;
 
 #[derive(Deserialize)]
@@ -32,6 +37,16 @@ struct Stored {
     #[serde(default)]
     undone_by: Vec<i64>,
 }
+
+/// The record of a call in which a request matched nothing.
+#[derive(Deserialize)]
+struct Miss {
+    cause: i64,
+    missed_ms: i64,
+}
+
+/// When the last call with a miss ended, by the first operation of its cause.
+type Misses = HashMap<u64, i64>;
 
 /// A notice that a function has accepted, or may be handling.
 #[derive(Default)]
@@ -55,6 +70,16 @@ pub(super) struct Delivery {
     pub(super) trace: Option<Trace>,
     /// Whether the history has all of that.
     pub(super) is_known: bool,
+    /// The last time at which one of its calls may have found nothing in the collection that goes back.
+    pub(super) missed_ms: Option<i64>,
+}
+
+impl Delivery {
+    fn last_miss(&self, misses: &Misses) -> Option<i64> {
+        let writes = self.trace.iter().flat_map(|trace| &trace.writes);
+        let causes = writes.map(|write| Cause::of_change(&write.id, write.at_ms)).chain([Cause::of_notice(&self.id)]);
+        causes.filter_map(|cause| misses.get(&cause.operation(0)).copied()).max()
+    }
 }
 
 impl From<Stored> for Delivery {
@@ -81,6 +106,7 @@ impl From<Stored> for Delivery {
             traced_from_ms: notice.traced_from_ms,
             trace: None,
             is_known: false,
+            missed_ms: None,
         }
     }
 }
@@ -136,6 +162,30 @@ impl GoingBack {
         Ok(())
     }
 
+    /// The calls that found nothing in the collection of `step`, while it had a change that is taken back.
+    async fn misses(&self, step: &Step<'_>) -> Result<Misses> {
+        let (mut misses, mut after) = (Misses::new(), Vec::new());
+        let Some(from_ms) = step.hides_from_ms().filter(|_| self.knows_causes()) else {
+            return Ok(misses);
+        };
+        let filter = doc! { MISSED: step.collection(), "missed_ms": { "$gte": from_ms } };
+        loop {
+            let page = self.store.page::<Miss>(&self.scope, RUNS, filter.clone(), &["outcome"], after, MISSES_PAGE);
+            let page = page.await?;
+            for Miss { cause, missed_ms } in page.records {
+                let last_ms = misses.entry(cause.cast_unsigned()).or_insert(missed_ms);
+                *last_ms = missed_ms.max(*last_ms);
+            }
+            if misses.len() > DELIVERIES_MAX {
+                return Err(self.refusal("going back so far", "payment notices", Obstacle::Unknown));
+            }
+            if page.next.is_empty() {
+                return Ok(misses);
+            }
+            after = page.next;
+        }
+    }
+
     /// Adds what `step` does to `deliveries`.
     pub(super) async fn judge(
         &self,
@@ -143,7 +193,15 @@ impl GoingBack {
         deliveries: &mut [Delivery],
         findings: &mut Findings,
     ) -> Result<()> {
-        self.trace(deliveries, |one| step.may_concern(one)).await?;
+        if deliveries.is_empty() {
+            return Ok(());
+        }
+        let misses = Box::pin(self.misses(step)).await?;
+        // Only its writes show which calls of triggers belong to a notice.
+        self.trace(deliveries, |one| !misses.is_empty() || step.may_concern(one)).await?;
+        for one in &mut *deliveries {
+            one.missed_ms = one.last_miss(&misses);
+        }
         let concerned = deliveries.iter().filter(|one| step.may_concern(one));
         let until_ms = concerned.map(|one| one.accepted_at_ms.unwrap_or(self.now_ms)).max().unwrap_or(self.now_ms);
         let mut is_triggering = None;

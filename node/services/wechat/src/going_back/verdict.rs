@@ -24,7 +24,7 @@ impl Obstacle {
                 "would lose only a part of what their functions and triggers wrote, so a payment would be lost or credited twice"
             }
             Self::Missed => {
-                "were accepted while their orders were changed or removed, and have written elsewhere, so the orders would be unpaid or credited twice"
+                "were accepted while their orders were changed or removed, or other documents that their functions looked for, and have written elsewhere, so a payment would be lost or credited twice"
             }
             Self::Returns => {
                 "would get back the writes that an undo has taken from them, which only `yunbase wechat notices --retry undone` may repeat"
@@ -92,6 +92,11 @@ fn meet(one: &str, other: &str) -> bool {
     one.is_empty() || other.is_empty() || overlaps(one, other)
 }
 
+/// Whether `change` can have kept a request from matching its document.
+fn hides(change: &ReversedChange) -> bool {
+    change.kind != Kind::Insert && !change.fields.is_empty()
+}
+
 impl<'a> Step<'a> {
     pub(super) fn collection(&self) -> &'a str {
         self.reach.collection
@@ -118,11 +123,18 @@ impl<'a> Step<'a> {
         }
     }
 
+    /// The time of the first change that can have kept a request from matching.
+    pub(super) fn hides_from_ms(&self) -> Option<i64> {
+        let changes = self.by_id.values().flat_map(|document| &document.changes);
+        changes.filter(|change| hides(change)).map(|change| change.at_ms).min()
+    }
+
     /// Whether [`Self::verdict`] needs the writes of `delivery`. Most mistakes are an operator's, and concern no notice.
     pub(super) fn may_concern(&self, delivery: &Delivery) -> bool {
         self.reach.overwrites_except.is_some()
             || self.of_functions.range(delivery.received_at_ms..).next().is_some()
             || !delivery.undone_by.is_empty()
+            || delivery.missed_ms.is_some()
             || delivery.keys.iter().any(|key| self.by_word.contains_key(key))
     }
 
@@ -150,15 +162,26 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// The changes that preceded the delivery, in the documents that have `key` and that it did not write.
-    fn missed(&self, delivery: &Delivery, writes: &[Write], key: u64) -> Vec<&'a ReversedChange> {
-        let is_written = |document: &ReversedDocument| {
-            writes.iter().any(|write| write.collection == self.reach.collection && write.id == document.id)
-        };
-        let documents = self.by_word.get(&key).into_iter().flatten().copied();
-        let changes = documents.filter(|document| !is_written(document)).flat_map(|document| &document.changes);
+    /// Whether `document` was changed or removed until `until_ms`, and is not among `writes`.
+    fn was_hidden(&self, document: &ReversedDocument, writes: &[Write], until_ms: i64) -> bool {
+        document.changes.iter().any(|change| hides(change) && change.at_ms <= until_ms)
+            && !writes.iter().any(|write| write.collection == self.reach.collection && write.id == document.id)
+    }
+
+    /// Whether a document that has `key` was hidden from the delivery.
+    fn has_hidden(&self, delivery: &Delivery, writes: &[Write], key: u64) -> bool {
         let until_ms = delivery.accepted_at_ms.unwrap_or(i64::MAX);
-        changes.filter(|one| one.kind != Kind::Insert && !one.fields.is_empty() && one.at_ms <= until_ms).collect()
+        self.by_word.get(&key).into_iter().flatten().any(|document| self.was_hidden(document, writes, until_ms))
+    }
+
+    /// Whether the delivery may have acted otherwise without the changes. A request that matched nothing may have meant any document.
+    fn is_missed(&self, delivery: &Delivery, writes: &[Write]) -> bool {
+        let is_any_hidden = |until_ms: i64| self.by_id.values().any(|one| self.was_hidden(one, writes, until_ms));
+        // A call records its misses only when it ends.
+        let is_unrecorded = delivery.accepted_at_ms.is_none();
+        delivery.missed_ms.is_some_and(is_any_hidden)
+            || self.has_hidden(delivery, writes, delivery.number)
+            || (is_unrecorded && delivery.keys.iter().any(|key| self.has_hidden(delivery, writes, *key)))
     }
 
     pub(super) fn verdict(&self, delivery: &Delivery) -> Verdict {
@@ -168,15 +191,15 @@ impl<'a> Step<'a> {
         let writes = delivery.trace.as_ref().map_or(&[][..], |trace| &trace.writes);
         let live = || writes.iter().filter(|write| !write.fields.is_empty());
         let is_touched = live().any(|write| self.reversal_of(write).is_some() || self.is_overwritten(write));
-        let missed = self.missed(delivery, writes, delivery.number);
+        let is_missed = self.is_missed(delivery, writes);
         let remains = live().any(|write| !self.is_wholly_lost(write));
         if remains && is_touched {
             return Verdict::Partly(Obstacle::Split);
         }
-        if remains && !missed.is_empty() {
+        if remains && is_missed {
             return Verdict::Partly(Obstacle::Missed);
         }
-        let is_affected = is_touched || !missed.is_empty();
+        let is_affected = is_touched || is_missed;
         let period = delivery.received_at_ms..=delivery.accepted_at_ms.unwrap_or(i64::MAX).max(delivery.received_at_ms);
         let mut meanwhile = self.of_functions.range(period).map(|(_, origins)| origins);
         if !delivery.is_known {
@@ -196,9 +219,9 @@ impl<'a> Step<'a> {
             return Verdict::Partly(Obstacle::Unknown);
         }
         // Repeating a call that wrote nothing is safe, so any value that could have led it to a document suffices.
-        match delivery.keys.iter().all(|key| self.missed(delivery, writes, *key).is_empty()) {
-            true => Verdict::Unaffected,
-            false => Verdict::Undone,
+        match is_missed || delivery.keys.iter().any(|key| self.has_hidden(delivery, writes, *key)) {
+            true => Verdict::Undone,
+            false => Verdict::Unaffected,
         }
     }
 }

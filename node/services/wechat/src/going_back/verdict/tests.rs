@@ -87,6 +87,20 @@ fn a_notice_that_missed_its_order_is_undone_unless_it_wrote_elsewhere() {
 }
 
 #[test]
+fn a_request_that_matched_nothing_may_have_meant_any_document_that_was_hidden() {
+    let hidden = |at_ms| changed("7", "operator:ann", at_ms, &[""]);
+    let wallet = [write("wallets", "o-ann", &["fen"])];
+    let missed = |missed_ms, writes: &[Write]| Delivery { missed_ms: Some(missed_ms), ..delivery(writes) };
+    assert_eq!(verdict_of(hidden(50), None, &missed(190, &wallet)), Partly(Missed));
+    assert_eq!(verdict_of(hidden(50), None, &missed(190, &[])), Undone);
+    assert_eq!(verdict_of(hidden(250), None, &missed(190, &wallet)), Unaffected);
+    // A trigger runs after the acceptance.
+    assert_eq!(verdict_of(hidden(250), None, &missed(300, &wallet)), Partly(Missed));
+    let running = Delivery { accepted_at_ms: None, ..delivery(&wallet) };
+    assert_eq!(verdict_of(changed("o-ann", "operator:ann", 50, &[""]), None, &running), Partly(Missed));
+}
+
+#[test]
 fn overwriting_a_payment_is_refused_unless_its_field_is_a_counter() {
     let (mistake, paid) = (|| changed("sum", "key:k", 50, &["fen"]), delivery(&[write("orders", "sum", &["fen"])]));
     assert_eq!(verdict_of(mistake(), Some(&[]), &paid), Partly(Split));
