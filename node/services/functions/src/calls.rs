@@ -22,6 +22,7 @@ use yunbase_base::functions::fence::{self, Fence as _};
 use yunbase_base::functions::limits::DEPTH_MAX;
 use yunbase_base::shared_barrier;
 use yunbase_base::system_store::Scope;
+use yunbase_docdb_core::history::word;
 use yunbase_insight::{EndedCall, Recorder};
 use yunbase_load::{Bottleneck, Forecast, Work};
 use yunbase_net::connections::drain::{Drain, Phase};
@@ -91,6 +92,8 @@ pub(crate) struct Resolved {
     pub(crate) runnable: Arc<Runnable>,
     /// The function that makes the call, as its key states.
     pub(crate) sender: Option<String>,
+    /// The [`word`] of the request id of that function's call.
+    parent: Option<u64>,
 }
 
 /// What a call takes over from the function that makes it.
@@ -133,7 +136,7 @@ impl Calls {
             let code = ErrorCode::PermissionDenied;
             return Err(Failure::new(code, message, Retry::Never));
         }
-        let resolved = Resolved { runnable, sender };
+        let resolved = Resolved { runnable, sender, parent: None };
         self.0.check_access(scope, call, &resolved).await?;
         if self.0.identities.initiator(call) == Initiator::Wechat {
             Box::pin(self.0.record_receiver(scope, &call.function)).await;
@@ -151,7 +154,7 @@ impl Calls {
     ) -> (Result<FunctionAnswer, Failure>, bool) {
         let scope = scope_of(call);
         let resolved = match self.admit(&scope, call, sender).await {
-            Ok(resolved) => resolved,
+            Ok(resolved) => Resolved { parent: arrival.parent_id.as_deref().map(word), ..resolved },
             Err(failure) => return (Err(failure), false),
         };
         if call.once {
@@ -223,7 +226,7 @@ impl Calls {
             Err(failure) => return Ran::Answered(Err(failure)),
         };
         let (arrived, mut observed) = (Instant::now(), Observed::default());
-        let resolved = Resolved { runnable, sender };
+        let resolved = Resolved { runnable, sender, parent: None };
         let Some(fence) = fence else {
             return Box::pin(self.run_here(call, &resolved, arrived, None, &mut observed)).await;
         };
@@ -289,10 +292,13 @@ impl Calls {
             parts.packages.ready(&call.env, &runnable.version).await?;
             parts.invocation(call, resolved, deadline).await
         };
-        let (invocation, _key) = match invocation.await {
+        let (invocation, key) = match invocation.await {
             Ok(prepared) => (prepared.invocation, prepared.key),
             Err(failure) => return Ran::Answered(Err(failure)),
         };
+        if let Some(parent) = resolved.parent {
+            key.set_parent(parent);
+        }
         if let Some(fence) = fence {
             key_ids(&invocation).for_each(|id| parts.fences.cover(fence, id));
         }
@@ -375,6 +381,11 @@ impl Calls {
         parts.recorder.function_ended(&call.env, &ended_call(&record));
         if is_logged {
             parts.log.add_for(&call.env, record, &call.caller);
+        }
+        if outcome.is_ok()
+            && let Some(receipt) = key.receipt()
+        {
+            Box::pin(receipt.give()).await;
         }
         Ran::Answered(outcome)
     }

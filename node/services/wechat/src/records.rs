@@ -156,9 +156,9 @@ pub(crate) struct RefundNumbers {
     /// earlier moment sets it to [`ABANDONED_MS`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unanswered_at_ms: Option<i64>,
-    /// The record of the call that got the outcome, until another call has asked for it.
+    /// The receipt of the call that got the outcome, until that call has returned or another has asked for the refund.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) run: Option<String>,
+    run: Option<String>,
 }
 
 impl RefundNumbers {

@@ -8,11 +8,12 @@
 
 use std::borrow::Borrow;
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use yunbase_docdb_core::history::Cause;
+use yunbase_docdb_core::history::{Cause, word};
 
 use crate::call::{EndUser, KeyDirectory as _, SecretKey};
 use crate::cluster::map::SharedMap;
@@ -106,10 +107,51 @@ pub struct IssuedKey {
     pub secret: String,
 }
 
+/// Records that a call has returned, and has therefore stored what its requests gave it.
+pub struct Receipt {
+    /// Tells the call from all others.
+    pub id: String,
+    /// One for each refund of the call, so its time limit bounds them.
+    writes: Mutex<Vec<BoxFuture<'static, ()>>>,
+}
+
+impl Receipt {
+    fn new() -> Arc<Self> {
+        Arc::new(Self { id: format!("{:032x}", rand::random::<u128>()), writes: Mutex::default() })
+    }
+
+    /// Runs `write` if the call returns, before its caller gets the result. It never runs if the call fails or its node dies.
+    pub fn add(&self, write: BoxFuture<'static, ()>) {
+        self.writes.lock().push(write);
+    }
+
+    /// Makes the writes, now that the call has returned.
+    pub async fn give(&self) {
+        let writes = std::mem::take(&mut *self.writes.lock());
+        join_all(writes).await;
+    }
+}
+
 /// A genuine key.
 struct Opened {
     payload: Payload<Grant>,
     secret: String,
+    /// The [`word`] of the request id of the call that has made this one.
+    parent: OnceLock<u64>,
+    receipt: OnceLock<Arc<Receipt>>,
+}
+
+impl Opened {
+    fn new(payload: Payload<Grant>, secret: String) -> Arc<Self> {
+        Arc::new(Self { payload, secret, parent: OnceLock::new(), receipt: OnceLock::new() })
+    }
+
+    fn is_parent_of(&self, child: &Self) -> bool {
+        let (own, other) = (&self.payload.content.right, &child.payload.content.right);
+        own.env == other.env
+            && own.depth < other.depth
+            && child.parent.get().is_some_and(|parent| self.payload.call_id.as_deref().map(word) == Some(*parent))
+    }
 }
 
 /// The keys of the calls that are in progress on this node, by id. The limits on calls bound it.
@@ -120,6 +162,19 @@ pub(crate) struct KeysInUse(Arc<Mutex<HashMap<Arc<str>, Arc<Opened>>>>);
 pub struct KeyInUse {
     all: KeysInUse,
     id: Arc<str>,
+    opened: Arc<Opened>,
+}
+
+impl KeyInUse {
+    /// Notes which call has made this one, by the [`word`] of its request id.
+    pub fn set_parent(&self, parent: u64) {
+        self.opened.parent.get_or_init(|| parent);
+    }
+
+    /// What must be given if the call returns.
+    pub fn receipt(&self) -> Option<&Arc<Receipt>> {
+        self.opened.receipt.get()
+    }
 }
 
 impl Drop for KeyInUse {
@@ -173,8 +228,19 @@ impl FunctionKeys {
         let key = self.seal(&payload)?;
         let (id, secret) = (Arc::<str>::from(&*key.id), key.secret.clone());
         let all = self.map.keys_in_use().clone();
-        all.0.lock().insert(id.clone(), Arc::new(Opened { payload, secret }));
-        Some((key, KeyInUse { all, id }))
+        let opened = Opened::new(payload, secret);
+        all.0.lock().insert(id.clone(), opened.clone());
+        Some((key, KeyInUse { all, id, opened }))
+    }
+
+    /// The receipt of the call with this key or, if that is nested, of the first call of its chain. `None` if this node does not run it.
+    pub fn request_receipt(&self, id: &str) -> Option<Arc<Receipt>> {
+        let all = self.map.keys_in_use().0.lock();
+        let mut first = all.get(id)?;
+        while let Some(parent) = all.values().find(|other| other.is_parent_of(first)) {
+            first = parent;
+        }
+        Some(first.receipt.get_or_init(Receipt::new).clone())
     }
 
     fn payload_for<T: Borrow<Grant>>(&self, function: Option<&str>, grant: T, call_id: Option<&str>) -> Payload<T> {
@@ -246,7 +312,7 @@ impl FunctionKeys {
             return Some(in_use.clone());
         }
         let text = self.seal.open(Kind::FunctionKey, "", sealed)?;
-        Some(Arc::new(Opened { payload: serde_json::from_slice(&text).ok()?, secret: self.secret(&text)? }))
+        Some(Opened::new(serde_json::from_slice(&text).ok()?, self.secret(&text)?))
     }
 
     /// The key with this public half.
@@ -319,6 +385,24 @@ mod tests {
         drop(in_use);
         assert!(keys.map.keys_in_use().0.lock().is_empty());
         assert_eq!(said(), expected);
+    }
+
+    #[test]
+    fn the_first_call_of_a_chain_gives_the_receipt() {
+        let keys = FunctionKeys::fixed([1; 32]);
+        let [(first_key, first), (_, other), (nested_key, nested)] =
+            [(1, "a"), (1, "b"), (2, "c")].map(|(depth, call)| {
+                let right = Right { depth, ..right("ann") };
+                let grant = Grant { right, source: String::new(), openapi: Vec::new(), cause: None };
+                keys.issue_in_use("pay", grant, call).unwrap()
+            });
+        nested.set_parent(word("a"));
+        let receipt_of = |key: &IssuedKey| keys.request_receipt(&key.id).map(|receipt| receipt.id.clone());
+        let id = receipt_of(&nested_key).unwrap();
+        assert_eq!([&first, &other, &nested].map(|key| key.receipt().is_some()), [true, false, false]);
+        assert_eq!(receipt_of(&first_key), Some(id));
+        drop(first);
+        assert_eq!(receipt_of(&first_key), None);
     }
 
     #[test]

@@ -2,17 +2,16 @@
 //!
 //! A request is stored as unanswered before it is sent. It stays so until the app gets the refund in a result or accepts its
 //! notice; a lookup does not change that. An interrupted request therefore errs towards a refusal. A restore or an undo makes the later refunds
-//! unanswered again, and so does a failure of the call that got the result.
+//! unanswered again, and for other calls it stays so until the call that got the result has returned.
 //! For the other calls of its function that had already arrived, a refund stays unanswered to their end.
 
-use std::time::Duration;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use bson::{Document, doc};
+use futures::future::BoxFuture;
 use yunbase_base::clock::now_ms;
-use yunbase_base::error_code::ErrorCode;
-use yunbase_base::functions::fence;
-use yunbase_base::functions::keys::FunctionKeys;
-use yunbase_base::functions::results::RUNS;
+use yunbase_base::functions::keys::{FunctionKeys, Receipt};
 
 use super::arguments::Arguments;
 use super::client::Client;
@@ -25,6 +24,8 @@ use crate::{Context, Wechat};
 
 /// How long after a query the app is taken to store its result.
 const STORING_MS_MAX: i64 = 60_000;
+/// For the write that follows the return of a call.
+const RECEIPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// A concurrent request withdraws with three writes. It gets a second, because a function has three by default.
 const WITHDRAWAL_POLLS_MAX: u32 = 50;
 const WITHDRAWAL_PAUSE: Duration = Duration::from_millis(20);
@@ -43,22 +44,21 @@ pub(super) struct Tap {
     arrived_at_ms: i64,
     /// It writes nothing after this time.
     until_ms: i64,
-}
-
-/// The id of the record of the call that makes the current request, if it has one.
-fn own_run(env: &str) -> Option<String> {
-    Some(fence::current()?.stamp(env)?.run.clone())
+    /// Shows whether it returns. An HTTP function has none.
+    receipt: Option<Arc<Receipt>>,
 }
 
 impl Wechat {
     /// The call that has the key `key_id`.
     pub(super) fn tap_of(&self, key_id: &str) -> Option<Tap> {
-        let holder = FunctionKeys::of_cluster(self.map.clone()).holder_of(key_id)?;
+        let keys = FunctionKeys::of_cluster(self.map.clone());
+        let holder = keys.holder_of(key_id)?;
         Some(Tap {
             function: holder.function,
             call: blake3::hash(key_id.as_bytes()).to_hex()[..16].to_owned(),
             arrived_at_ms: holder.issued_at_ms?,
             until_ms: holder.right.until_ms,
+            receipt: keys.request_receipt(key_id),
         })
     }
 
@@ -91,6 +91,7 @@ impl Wechat {
         context: &Context,
         key: &OrderKey,
         arguments: &Arguments,
+        tap: Option<&Tap>,
     ) -> Result<Vec<RefundNumbers>> {
         let id = RefundNumbers::id_of(key);
         let own: Option<RefundNumbers> = self.collection(context, REFUNDS).get(&id).await?;
@@ -99,39 +100,21 @@ impl Wechat {
         if own.is_some_and(|own| !own.refund_id.is_empty() || own.unanswered_at_ms.is_none()) {
             return Ok(Vec::new());
         }
+        let own_run = tap.and_then(|tap| tap.receipt.as_ref()).map(|receipt| receipt.id.clone());
         let filter = doc! {
             "mch_id": &key.mch_id,
             "fen": key.fen,
             "$or": [
                 { "unanswered_at_ms": { "$exists": true } },
-                { "run": { "$exists": true, "$ne": own_run(&context.env) } },
+                { "run": { "$exists": true, "$ne": own_run } },
             ],
         };
         let out_trade_no = arguments.text("out_trade_no")?;
         let transaction_id = arguments.text("transaction_id")?;
         let numbers = (out_trade_no.as_deref(), transaction_id.as_deref());
-        let mut others = Vec::new();
-        for other in self.find_refunds(context, numbers, filter).await? {
-            let may_be_forgotten = match (&other.run, other.unanswered_at_ms) {
-                (Some(run), None) => !self.has_returned(context, run).await?,
-                _ => true,
-            };
-            if may_be_forgotten && other.id != id {
-                others.push(other);
-            }
-        }
+        let mut others = self.find_refunds(context, numbers, filter).await?;
+        others.retain(|other| other.id != id);
         Ok(others)
-    }
-
-    /// Whether the call with this record has returned, and has therefore stored its refund. A record lasts a day.
-    async fn has_returned(&self, context: &Context, run: &str) -> Result<bool> {
-        let Some(record) = self.collection(context, RUNS).get::<Document>(run).await? else {
-            return Ok(true);
-        };
-        let failure = |outcome: &Document| Some(outcome.get_document("Failed").ok()?.get_str("code").ok()?.to_owned());
-        // That code replaces a result which was discarded to save space.
-        let is_discarded = |code: String| code == ErrorCode::FunctionConflict.as_str();
-        Ok(record.get_document("outcome").is_ok_and(|outcome| failure(outcome).is_none_or(is_discarded)))
     }
 
     /// The first of `others` that was or may have been made.
@@ -161,9 +144,10 @@ impl Wechat {
         context: &Context,
         key: &OrderKey,
         arguments: &Arguments,
+        tap: Option<&Tap>,
         known: &[RefundNumbers],
     ) -> Result<Option<Unanswered>> {
-        let mut others = self.unanswered_like(context, key, arguments).await?;
+        let mut others = self.unanswered_like(context, key, arguments, tap).await?;
         others.retain(|other| {
             !known.iter().any(|one| one.id == other.id && one.unanswered_at_ms == other.unanswered_at_ms)
         });
@@ -188,14 +172,15 @@ impl Wechat {
     pub(super) async fn mark_answered(&self, context: &Context, mch_id: &str, numbers: &[&str], made_by: Option<&Tap>) {
         let ids: Vec<String> = numbers.iter().map(|number| RefundNumbers::id(mch_id, number)).collect();
         let is_open = ["unanswered_at_ms", "run"].map(|field| doc! { field: { "$exists": true } });
-        let filter = doc! { "_id": { "$in": ids }, "$or": is_open.to_vec() };
+        let filter = doc! { "_id": { "$in": ids.clone() }, "$or": is_open.to_vec() };
         let mut set = doc! { "stored_by_ms": self.clock.now_unix_ms() + STORING_MS_MAX };
         let mut unset = doc! { "unanswered_at_ms": "", "run": "" };
-        if let Some(Tap { function, call, until_ms, .. }) = made_by {
+        if let Some(Tap { function, call, until_ms, receipt, .. }) = made_by {
             set.insert("made", doc! { "function": function, "call": call, "at_ms": now_ms() });
             set.insert("stored_by_ms", until_ms);
-            if let Some(run) = own_run(&context.env) {
-                set.insert("run", run);
+            if let Some(receipt) = receipt {
+                receipt.add(self.mark_stored(context, ids, receipt.id.clone()));
+                set.insert("run", receipt.id.as_str());
                 unset.remove("run");
             }
         }
@@ -204,6 +189,18 @@ impl Wechat {
         if let Err(error) = refunds.update_all(filter, update).await {
             tracing::warn!(env = context.env, ?numbers, %error, "failed to mark refunds as answered");
         }
+    }
+
+    /// The write by which the call `run` releases its refunds once it has returned. If it fails, they must be queried first.
+    fn mark_stored(&self, context: &Context, ids: Vec<String>, run: String) -> BoxFuture<'static, ()> {
+        let (store, scope) = self.store(context);
+        Box::pin(async move {
+            let store = store.until(Instant::now() + RECEIPT_TIMEOUT);
+            let (filter, update) = (doc! { "_id": { "$in": ids }, "run": run }, doc! { "$unset": { "run": "" } });
+            if let Err(error) = store.update::<Document>(&scope, REFUNDS, &filter, &update).await {
+                tracing::warn!(env = scope.env, %error, "failed to record that the call of a refund has returned");
+            }
+        })
     }
 }
 
