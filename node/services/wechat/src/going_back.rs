@@ -121,6 +121,7 @@ impl GoingBack {
         let undone = Vec::from_iter(findings.undone.iter().cloned());
         self.change_notices(&undone, |ids| states::undo_attempt(ids, self.now_ms)).await?;
         self.change_notices(&undone, states::hold).await?;
+        self.change_notices(&undone, |ids| states::undo_interrupted(ids, self.now_ms)).await?;
         let partly = Vec::from_iter(findings.partly.keys().chain(&findings.unfinished).cloned());
         self.change_notices(&partly, |ids| states::interrupt(ids, states::PARTLY_UNDONE)).await?;
         match undone.is_empty() {

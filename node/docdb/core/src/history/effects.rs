@@ -32,7 +32,8 @@ impl Cause {
         Self::of_operation(Author::new(origin.to_owned(), name).operation)
     }
 
-    fn of_operation(operation: u64) -> Self {
+    /// The cause of `operation`. That of an operation without one leads only to the operation and its triggers.
+    pub fn of_operation(operation: u64) -> Self {
         Self(operation & !CALL_BITS)
     }
 

@@ -4,6 +4,7 @@ use bson::doc;
 use yunbase_base::call::{Failure, ReadLevel};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::{Scope, raw, record};
+use yunbase_docdb_core::history::{Cause, Effects, Request, Trace};
 use yunbase_docdb_core::op::FindOp;
 
 use super::Runs;
@@ -11,6 +12,9 @@ use crate::record::{RUNS, RunRecord};
 
 /// More than a node runs at once of calls that write, and few enough for one response.
 const LISTED_MAX: u64 = 1000;
+
+/// The calls whose writes one request reads.
+const TRACED_AT_ONCE: usize = 200;
 
 /// A call that has had an effect, and has neither an outcome nor a node that runs it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,7 +30,8 @@ pub struct CutOffCall {
 }
 
 impl Runs {
-    /// Those of the last day, newest first. A call that nobody has repeated appears once its lease has expired.
+    /// Those of the last day, newest first. A call that nobody has repeated appears once its lease has expired, and leaves
+    /// once all its writes are undone.
     pub(crate) async fn cut_off(&self, scope: &Scope) -> Result<Vec<CutOffCall>, Failure> {
         let find = FindOp {
             filter: raw(&doc! { "unfinished": true, "lease_ms": { "$lt": self.clock.now_unix_ms() } })?,
@@ -49,9 +54,34 @@ impl Runs {
                 at_ms: run.at.timestamp_millis(),
             });
         }
+        let undone = Box::pin(self.undone(scope, &calls)).await?;
+        calls.retain(|call| call.cause().is_none_or(|cause| !undone.contains(&cause)));
         calls.sort_by_key(|call| std::cmp::Reverse(call.at_ms));
         Ok(calls)
     }
+
+    /// The causes of those `calls` that have written, and of whose writes none remains.
+    async fn undone(&self, scope: &Scope, calls: &[CutOffCall]) -> Result<Vec<Cause>, Failure> {
+        let causes: Vec<Cause> = calls.iter().filter_map(CutOffCall::cause).collect();
+        let mut undone = Vec::new();
+        for part in causes.chunks(TRACED_AT_ONCE) {
+            let read = Request::Effects(part.to_vec()).into_op(RUNS);
+            let effects: Effects = self.store.run(scope, read).await?.try_into()?;
+            let traced = part.iter().zip(&effects.traces);
+            undone.extend(traced.filter(|(_, trace)| is_undone(trace)).map(|(cause, _)| *cause));
+        }
+        Ok(undone)
+    }
+}
+
+impl CutOffCall {
+    fn cause(&self) -> Option<Cause> {
+        u64::from_str_radix(self.operation.as_deref()?, 16).ok().map(Cause::of_operation)
+    }
+}
+
+fn is_undone(trace: &Trace) -> bool {
+    !trace.is_cut && !trace.writes.is_empty() && trace.writes.iter().all(|write| write.fields.is_empty())
 }
 
 /// The function and the request id in the result of [`id_of`](super::id_of).

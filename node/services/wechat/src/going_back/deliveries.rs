@@ -36,6 +36,8 @@ struct Stored {
     traced_from_ms: Option<i64>,
     #[serde(default)]
     undone_by: Vec<i64>,
+    #[serde(default)]
+    is_interrupted: bool,
 }
 
 /// The record of a call in which a request matched nothing.
@@ -61,8 +63,10 @@ pub(super) struct Delivery {
     pub(super) received_at_ms: i64,
     /// When it was accepted; `None` while it is being delivered.
     pub(super) accepted_at_ms: Option<i64>,
-    /// Whether it is undone already.
+    /// Whether it is held already.
     pub(super) is_held: bool,
+    /// Whether it is held for an operator to inspect.
+    pub(super) is_interrupted: bool,
     /// The undos that have taken back its writes.
     pub(super) undone_by: Vec<u64>,
     pub(super) traced_from_ms: Option<i64>,
@@ -102,6 +106,7 @@ impl From<Stored> for Delivery {
             received_at_ms: notice.received_at_ms,
             accepted_at_ms: accepted_at.map(DateTime::timestamp_millis),
             is_held,
+            is_interrupted: is_held && notice.is_interrupted,
             undone_by: notice.undone_by.into_iter().map(i64::cast_unsigned).collect(),
             traced_from_ms: notice.traced_from_ms,
             trace: None,

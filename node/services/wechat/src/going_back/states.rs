@@ -69,6 +69,22 @@ pub(super) fn undo_attempt(mut selection: Document, now_ms: i64) -> Change {
     (selection, update)
 }
 
+/// Makes the interrupted notices in `selection` undone, because they lose the writes for which they were held.
+pub(crate) fn undo_interrupted(mut selection: Document, now_ms: i64) -> Change {
+    selection.extend(doc! { "due_ms": ABANDONED_MS, "is_interrupted": true });
+    let update = doc! {
+        "$set": {
+            "last_error": UNDONE,
+            "undone_finish": DateTime::from_millis(now_ms),
+            "ignores_refunds": false,
+            "may_have_writes": true,
+        },
+        "$unset": { "is_interrupted": "" },
+        "$inc": { "attempts": 1 },
+    };
+    (selection, update)
+}
+
 /// Makes the notices in `selection` interrupted, and voids their running attempts.
 pub(crate) fn interrupt(selection: Document, reason: &str) -> Change {
     let update = doc! {

@@ -93,8 +93,8 @@ impl<'a> UndoneMoney<'a> {
         if first_ms < self.loaded_from_ms {
             // Later pages seldom begin much earlier.
             self.loaded_from_ms = first_ms - TRIGGER_DELAY_MS_MAX;
-            let (from_ms, undone) = (first_ms - 2 * TRIGGER_DELAY_MS_MAX, doc! { "undone_by": { "$exists": true } });
-            self.deliveries = self.records.deliveries(from_ms, Some(undone)).await?;
+            let held = doc! { "$or": [{ "undone_by": { "$exists": true } }, { "is_interrupted": true }] };
+            self.deliveries = self.records.deliveries(first_ms - 2 * TRIGGER_DELAY_MS_MAX, Some(held)).await?;
         }
         let mut deliveries = std::mem::take(&mut self.deliveries);
         let findings = self.judge(&documents, is_only, &mut deliveries).await?;

@@ -191,6 +191,10 @@ impl<'a> Step<'a> {
         let writes = delivery.trace.as_ref().map_or(&[][..], |trace| &trace.writes);
         let live = || writes.iter().filter(|write| !write.fields.is_empty());
         let is_touched = live().any(|write| self.reversal_of(write).is_some() || self.is_overwritten(write));
+        // It stays held until an operator has inspected it, or has undone its writes.
+        if delivery.is_interrupted && !is_touched {
+            return Verdict::Unaffected;
+        }
         let is_missed = self.is_missed(delivery, writes);
         let remains = live().any(|write| !self.is_wholly_lost(write));
         if remains && is_touched {

@@ -122,3 +122,12 @@ fn the_undo_of_a_payment_cannot_be_undone() {
     let held = Delivery { undone_by: vec![MISTAKE], ..delivery(&[write("orders", "sum", &[])]) };
     assert_eq!(verdict_of(changed("sum", "undo", 300, &["fen"]), None, &held), Partly(Returns));
 }
+
+#[test]
+fn an_interrupted_notice_is_affected_only_by_the_undo_of_its_writes() {
+    let held = |writes: &[Write]| Delivery { accepted_at_ms: None, is_interrupted: true, ..delivery(writes) };
+    let (callback, order) = (|| changed("n1", "function:paid", 150, &["paid"]), || write("orders", "n1", &["paid"]));
+    assert_eq!(verdict_of(callback(), None, &held(&[order()])), Undone);
+    assert_eq!(verdict_of(callback(), None, &held(&[order(), write("wallets", "o-ann", &["fen"])])), Partly(Split));
+    assert_eq!(verdict_of(changed("n1", "operator:ann", 50, &[""]), None, &held(&[])), Unaffected);
+}
