@@ -40,7 +40,8 @@ impl Refund {
 }
 
 impl Restore {
-    pub(super) async fn later_payments(&self) -> Result<Vec<RestoreNote>> {
+    /// `paid` has the undone notices of later orders. Those that no function has accepted yet are named with them.
+    pub(super) async fn later_payments(&self, mut paid: BTreeSet<String>) -> Result<Vec<RestoreNote>> {
         let at_ms = self.plan.at_ms;
         // The node marks no record from the future, which a wrong clock has dated.
         let later = at_ms + 1..=now_ms() + CLOCK_MARGIN_MS;
@@ -57,14 +58,20 @@ impl Restore {
         .await?;
         let mut open = BTreeSet::new();
         self.visit_kept(ORDERS, |one: Order| {
-            let is_waiting = |id: &String| unaccepted.contains(id) && !discarded.contains(id);
-            if later.contains(&one.placed_at.timestamp_millis()) {
-                let id = one.payment_notice();
-                open.extend(id.filter(|id| one.reported.is_empty() || is_waiting(id)));
+            let Some(id) = one.payment_notice().filter(|_| later.contains(&one.placed_at.timestamp_millis())) else {
+                return;
+            };
+            if unaccepted.contains(&id) && !discarded.contains(&id) {
+                paid.insert(id);
+            } else if one.reported.is_empty() {
+                open.insert(id);
+            } else {
+                // An order can be open at the end of the backup, and paid now.
+                open.remove(&id);
             }
         })
         .await?;
-        unaccepted.retain(|id| !open.contains(id));
+        unaccepted.retain(|id| !paid.contains(id));
         let mut refunds = BTreeSet::new();
         self.visit_kept(REFUNDS, |one: Refund| {
             if later.contains(&one.requested_at.timestamp_millis()) {
@@ -73,8 +80,10 @@ impl Restore {
         })
         .await?;
 
+        let text = "these paid orders were placed after the moment, so the app may lose them; enter them again before you deliver their notices, or refund them";
+        let mut notes = Vec::from_iter(full_note("later_orders", text, paid));
         let text = "these open orders were placed after the moment, so the app may lose them; if one is paid, its notice is held until you enter the order again and --retry the notice, or refund it";
-        let mut notes = Vec::from_iter(full_note("open_orders", text, open));
+        notes.extend(full_note("open_orders", text, open));
         let text = "these notices arrived after the moment, and were discarded or have not been accepted yet; repeat what you entered for them by hand";
         notes.extend(full_note("unaccepted_notices", text, unaccepted));
         let text = "these refunds were requested after the moment, so the app may forget them; enter them again after the held notices are delivered, and until the app queries one, the same refund is refused under another number";

@@ -255,12 +255,10 @@ impl Restore {
         );
         let later = self.of_later_orders(&ids).await?;
         let mut notes = Vec::from_iter(full_note(NOTE, &text, ids));
-        let text = "these paid orders were placed after the moment, so the app may lose them; enter them again before you deliver their notices, or refund them";
-        notes.extend(full_note("later_orders", text, later));
         let text =
             "notices expire after seven days, so enter these later payments and refunds from the merchant's bill";
         notes.extend(full_note("expired_payments", text, self.expired_numbers().await?));
-        notes.extend(Box::pin(self.later_payments()).await?);
+        notes.extend(Box::pin(self.later_payments(later)).await?);
         Ok(notes)
     }
 
