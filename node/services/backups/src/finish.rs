@@ -19,6 +19,7 @@ use yunbase_base::policy::{POLICIES, Policy, Preset};
 use yunbase_base::secret_box::SecretBox;
 use yunbase_base::state::{self, Copied, Restore};
 use yunbase_base::system_store::{Changes, Kept, or_empty, raw};
+use yunbase_docdb_core::fence::{RUNS, UNFINISHED};
 use yunbase_docdb_core::manage::Management;
 use yunbase_docdb_core::op::{Op, UpdateOp};
 use yunbase_docdb_core::transaction::WrittenDocument;
@@ -238,6 +239,18 @@ impl LocalCluster {
         }
     }
 
+    /// Keeps a copy from reporting the calls that were running or cut off in its original. Their marks stay, so none runs again.
+    async fn unlist_cut_off_calls(&self, area: &Area) -> Result<(), Failure> {
+        let update = UpdateOp {
+            filter: raw(&doc! { UNFINISHED: true })?,
+            update: raw(&doc! { "$unset": { UNFINISHED: "" } })?,
+            multi: true,
+            ..UpdateOp::default()
+        };
+        let (store, op) = (self.documents(), Op::Update { collection: RUNS.to_owned(), update });
+        or_empty(store.run(&area.scope, op).await.map(drop))
+    }
+
     /// Without settings, only one collection is restored.
     async fn adopt(&self, area: &Area, (source, settings): (&str, Option<&Settings>)) -> Result<Option<i64>, Failure> {
         let (store, mut keep) = (self.documents(), Vec::new());
@@ -262,6 +275,9 @@ impl LocalCluster {
         }
         if settings.is_some() {
             self.advance_timers(area).await?;
+            if source != area.env {
+                Box::pin(self.unlist_cut_off_calls(area)).await?;
+            }
         }
         let seen_until_ms = Box::pin(self.hold_payments(area)).await?;
         // The triggers' positions refer to the change log of the past, or of another cluster.
