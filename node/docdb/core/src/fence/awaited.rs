@@ -9,7 +9,7 @@ use super::TIMERS;
 use crate::backlog::TRIGGERS;
 use crate::error::Result;
 use crate::keys::{self, Position};
-use crate::kv::Family;
+use crate::kv::{Direction, Family};
 use crate::read::Snapshot;
 use crate::write::{encode_id, stored_document};
 
@@ -42,6 +42,24 @@ fn stored(snapshot: &Snapshot<'_>, env: &str, collection: &str, id: &str) -> Res
     Ok(snapshot.view.get(Family::Docs, &key)?.map(stored_document).transpose()?)
 }
 
+/// The trigger `name` that a deploy has moved away from `function`, which still gets the changes from before the move.
+fn moved(snapshot: &Snapshot<'_>, env: &str, function: &str, name: &str) -> Result<Option<RawDocumentBuf>> {
+    let Some(triggers) = snapshot.catalog.get(env, TRIGGERS) else {
+        return Ok(None);
+    };
+    let mut cursor = snapshot.view.scan(Family::Docs, &keys::documents(triggers.id), Direction::Forward);
+    while cursor.advance()? {
+        let trigger = stored_document(cursor.value().to_vec())?;
+        let has = |object: &str, field: &str, value: &str| {
+            trigger.get_document(object).is_ok_and(|object| object.get_str(field).is_ok_and(|own| own == value))
+        };
+        if has("handover", "function", function) && has("trigger", "name", name) {
+            return Ok(Some(trigger));
+        }
+    }
+    Ok(None)
+}
+
 /// Whether `record` is that of a call which its timer or trigger has not passed yet.
 pub(crate) fn is_awaited(snapshot: &Snapshot<'_>, env: &str, record: &[u8]) -> Result<bool> {
     let id = RawDocument::from_bytes(record).ok().and_then(|record| record.get_str("_id").ok());
@@ -51,7 +69,10 @@ pub(crate) fn is_awaited(snapshot: &Snapshot<'_>, env: &str, record: &[u8]) -> R
     let id = format!("{function}/{name}");
     Ok(match progress {
         Progress::Change(position) => {
-            let trigger = stored(snapshot, env, TRIGGERS, &id)?;
+            let trigger = match stored(snapshot, env, TRIGGERS, &id)? {
+                None => moved(snapshot, env, function, name)?,
+                own => own,
+            };
             let passed = trigger.and_then(|trigger| Position::from_text(trigger.get_str("position").ok()?));
             passed.is_some_and(|passed| passed < position)
         }

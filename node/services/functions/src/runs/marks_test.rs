@@ -162,20 +162,23 @@ async fn the_record_of_a_call_does_not_expire_before_its_trigger_or_timer_has_pa
     let of_change = crate::changes::attempt(ENV, ("pay", "t", "12.0"), 0, bytes::Bytes::new());
     let of_timer = FunctionCall { request_id: "timer:pay:t:5000".to_owned(), ..of_change.clone() };
     let [due, next] = [5000, 6000].map(bson::DateTime::from_millis);
-    for (call, collection, mut before, after) in [
-        (of_change, CHANGES, doc! { "position": "9.1" }, doc! { "position": "12.0" }),
-        (of_timer, TIMERS, doc! { "due": due }, doc! { "due": next }),
+    let moved =
+        doc! { "_id": "new/t", "position": "9.1", "trigger": { "name": "t" }, "handover": { "function": "pay" } };
+    for (call, collection, before, after) in [
+        (of_change.clone(), CHANGES, doc! { "_id": "pay/t", "position": "9.1" }, doc! { "position": "12.0" }),
+        (of_change, CHANGES, moved, doc! { "position": "12.0" }),
+        (of_timer, TIMERS, doc! { "_id": "pay/t", "due": due }, doc! { "due": next }),
     ] {
         let cluster = Cluster::new();
         let (runs, scope) = (cluster.node(1), scope());
-        before.insert("_id", "pay/t");
         cluster.store.insert(&scope, collection, &before).await.unwrap();
         cluster.store.insert(&scope, RUNS, &runs.record(&id_of(&call), 1, &runs.begin())).await.unwrap();
         cluster.database.finish_builds();
         let later_ms = cluster.database.now_unix_ms() + 30 * 86_400_000;
         let expires = || !cluster.database.database().pending_expirations(later_ms, 0).unwrap().is_empty();
         assert!(!expires(), "{collection}");
-        let change = (raw(&doc! { "_id": "pay/t" }).unwrap(), raw(&doc! { "$set": after }).unwrap());
+        let change =
+            (raw(&doc! { "_id": before.get_str("_id").unwrap() }).unwrap(), raw(&doc! { "$set": after }).unwrap());
         assert!(cluster.store.change(&scope, collection, change, false).await.unwrap());
         assert!(expires(), "{collection}");
     }
