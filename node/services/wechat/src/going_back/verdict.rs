@@ -24,7 +24,7 @@ impl Obstacle {
                 "would lose only a part of what their functions and triggers wrote, so a payment would be lost or credited twice"
             }
             Self::Missed => {
-                "were accepted while their orders were changed or removed, or other documents that their functions looked for, and have written elsewhere, so a payment would be lost or credited twice"
+                "were accepted while their orders were changed or removed, or other documents that their functions looked for, and would keep their writes, so a payment would be lost or credited twice"
             }
             Self::Returns => {
                 "would get back the writes that an undo has taken from them, which only `yunbase wechat notices --retry undone` may repeat"
@@ -174,6 +174,16 @@ impl<'a> Step<'a> {
         self.by_word.get(&key).into_iter().flatten().any(|document| self.was_hidden(document, writes, until_ms))
     }
 
+    /// Whether `write` followed a change of another field of the order. It may have set that field to the value that the change had
+    /// given it, as after a mistake that marked all orders as paid. The history does not show that, and reports no conflict.
+    fn may_confirm_change(&self, delivery: &Delivery, write: &Write) -> bool {
+        let order = self.document_of(write).filter(|document| document.words.contains(&delivery.number));
+        let changes = order.into_iter().flat_map(|order| &order.changes);
+        let earlier = changes.filter(|change| hides(change) && change.number < write.number);
+        let mut fields = earlier.flat_map(|change| &change.fields);
+        !write.fields.is_empty() && fields.any(|field| !write.fields.iter().any(|own| meet(own, field)))
+    }
+
     /// Whether the delivery may have acted otherwise without the changes. A request that matched nothing may have meant any document.
     fn is_missed(&self, delivery: &Delivery, writes: &[Write]) -> bool {
         let is_any_hidden = |until_ms: i64| self.by_id.values().any(|one| self.was_hidden(one, writes, until_ms));
@@ -181,6 +191,7 @@ impl<'a> Step<'a> {
         let is_unrecorded = delivery.accepted_at_ms.is_none();
         delivery.missed_ms.is_some_and(is_any_hidden)
             || self.has_hidden(delivery, writes, delivery.number)
+            || writes.iter().any(|write| self.may_confirm_change(delivery, write))
             || (is_unrecorded && delivery.keys.iter().any(|key| self.has_hidden(delivery, writes, *key)))
     }
 

@@ -83,7 +83,9 @@ fn a_notice_that_missed_its_order_is_undone_unless_it_wrote_elsewhere() {
     assert_eq!(verdict(closed("o-ann", 50), &wallet), Unaffected);
     assert_eq!(verdict(closed("n1", 250), &wallet), Unaffected);
     assert_eq!(verdict(closed("n2", 50), &[]), Unaffected);
-    assert_eq!(verdict(closed("n1", 50), &[write("orders", "n1", &["paid"])]), Unaffected);
+    // The undo reports a conflict for a field that the callback has changed, but not for one that it has set to the same value.
+    assert_eq!(verdict(closed("n1", 50), &[write("orders", "n1", &["state"])]), Unaffected);
+    assert_eq!(verdict(closed("n1", 50), &[write("orders", "n1", &["paidAt"])]), Partly(Missed));
 }
 
 #[test]
