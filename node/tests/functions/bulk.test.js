@@ -2,10 +2,11 @@
 'use strict';
 
 const assert = require('node:assert/strict');
+const { spawnSync } = require('node:child_process');
 const { writeFileSync } = require('node:fs');
 const path = require('node:path');
 const test = require('node:test');
-const { ANEW, cli, db, deploy, dev, folderOf, nextNode, refusal, rows, _ } = require('./harness');
+const { ANEW, binary, cli, cliAside, db, deploy, dev, folderOf, nextNode, refusal, rows, target, _ } = require('./harness');
 const { retry } = require('../lib/wait');
 
 const PRICES = 3000;
@@ -101,6 +102,50 @@ test('a bulk update or an import runs a trigger only if told to, and an app is n
   // The changes of a document arrive in order, so any other run would have come before these.
   const runs = (by) => rows('db', 'find', 'runs', JSON.stringify({ by })).map(({ order, step }) => `${order}${step}`).sort();
   await retry(async () => assert.deepEqual([runs('journal'), runs('notify')], [['a3', 'a4', 'b3', 'b4', 'c4', 'old3', 'old4'], ['c4']]));
+});
+
+test('a script and a $merge run a trigger only if told to, and /tcb is not asked', async () => {
+  const script = (step) => ['db', 'run', `db.collection("orders").where({paid: true}).update({data: {step: ${step}}})`, '--yes'];
+  const merge = (step) => ['db', 'aggregate', 'orders', JSON.stringify([{ $match: { _id: 'a' } }, { $set: { step } }, { $merge: 'orders' }])];
+  for (const words of [script(20), merge(20)]) {
+    const { status, stderr } = refusal(...words);
+    assert.deepEqual([status, /--triggers run or --triggers skip/.test(stderr)], [6, true], stderr);
+    assert.match((await cliAside(...words, '--dry-run')).stderr, /trigger paid of function journal (would run 4 times|could run)/);
+  }
+  cli(...merge(20), '--dry-run', '--triggers', 'run');
+  assert.equal(count('orders', { step: 20 }), 0);
+  cli(...script(21), '--triggers', 'skip');
+  cli(...merge(22), '--triggers', 'skip');
+  assert.deepEqual([count('orders', { step: 21 }), count('orders', { step: 22 })], [3, 1]);
+
+  cli(...merge(23), '--triggers', 'run');
+  cli('db', 'run', 'db.collection("orders").doc("b").update({data: {step: 24}})');
+  cli(...script(25), '--triggers', 'run');
+  const query = 'db.collection("orders").where({_id: _.in(["c"])}).update({data: {step: 26}})';
+  await fetch(`${nextNode()}/tcb/databaseupdate?access_token=${dev.secretId}.${dev.secretKey}`, { method: 'POST', body: JSON.stringify({ env: dev.env, query }) });
+  const runs = () => rows('db', 'find', 'runs', '{"step": {"$gte": 20}}').map(({ order, step }) => `${order}${step}`).sort();
+  await retry(async () => assert.deepEqual(runs(), ['a23', 'a25', 'b24', 'b25', 'c25', 'c26', 'old25']));
+});
+
+test('an interrupted import that is repeated on another machine stores no row twice', () => {
+  const input = '{"n":1}\n{"n":1}\n{"n":}\n{"n":2}\n';
+  /** Each run has its own home directory and its own copy of the file. */
+  const importing = (collection, ...flags) => {
+    const home = folderOf({});
+    writeFileSync(path.join(home, 'rows.jsonl'), input);
+    const words = ['db', 'import', collection, collection === 'piped' ? '-' : path.join(home, 'rows.jsonl'), ...flags, ...target, '-o', 'jsonl'];
+    const { stdout } = spawnSync(binary, words, { input, encoding: 'utf8', env: { ...process.env, HOME: home, XDG_STATE_HOME: home } });
+    return stdout && JSON.parse(stdout);
+  };
+  const checkpoint = ['--resume', path.join(folderOf({}), 'progress.json')];
+  for (const [collection, flags] of [['copied', []], ['piped', []], ['resumed', checkpoint]]) {
+    // The rows of a batch are stored before its rejections stop the import.
+    importing(collection, '--limit', '3', '--max-rejected', '0', ...flags);
+    const { written, skipped, rejected } = importing(collection);
+    assert.deepEqual([written, skipped, rejected], [1, 2, 1], collection);
+    assert.deepEqual(rows('db', 'find', collection).map(({ n }) => n), [1, 1, 2]);
+  }
+  assert.equal(importing('copied').written, 3, 'a finished import is forgotten');
 });
 
 test('a collection that a trigger follows cannot be renamed', async () => {

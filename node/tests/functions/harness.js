@@ -162,5 +162,5 @@ async function together(count, atOnce, work) {
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 module.exports = {
-  ...cluster, ANEW, call, cli, cliAside, deploy, deployProject, deployWithoutPackages, folderOf, install, newFunction, nextNode, pause, refusal, rows, together,
+  ...cluster, ANEW, binary, call, cli, cliAside, deploy, deployProject, deployWithoutPackages, folderOf, install, newFunction, nextNode, pause, refusal, rows, target, together,
 };

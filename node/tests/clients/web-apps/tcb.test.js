@@ -134,6 +134,30 @@ test('CSV that is not declared stays text, `file_type` 2 infers types, and the n
   await imports(2, 1.1, /^note: the separator.*--separator.*`yunbase db import`/s);
 });
 
+test('an import that has failed is continued by the next job, or by the command line, and stores no row twice', async () => {
+  await cloud('db_add_collection', 'visits');
+  const file = path.join(write({ 'visits.json': '{"n":1}\n{"n":1}\n{"n":}\n{"n":2}\n' }), 'visits.json');
+  await cli('storage', 'cp', file, ':visits.json');
+  const send = (method, members) => post(`/tcb/${method}?access_token=${token}`, { env, ...members });
+  const numbers = async () => (await found('db.collection("visits").get()')).map(({ n }) => n);
+  for (let attempt = 0; attempt < 2; attempt++) {
+    const { job_id } = await send('databasemigrateimport', { collection_name: 'visits', file_path: 'visits.json' });
+    await retry(async () => assert.match((await send('databasemigratequeryinfo', { job_id })).err_msg, /^row 3: /));
+    assert.deepEqual(await numbers(), [1, 1]);
+  }
+  await assert.rejects(cli('db', 'import', 'visits', file), /1 rows were rejected/);
+  assert.deepEqual(await numbers(), [1, 1, 2]);
+});
+
+test('a collection that has a form is not dropped', async () => {
+  await cloud('db_add_collection', 'menu');
+  await cli('form', 'set', 'menu', '--field', 'name:text');
+  const drop = () => post(`/tcb/databasecollectiondelete?access_token=${token}`, { env, collection_name: 'menu' });
+  assert.match((await drop()).errmsg, /because it has a form/);
+  await cli('form', 'remove', 'menu');
+  assert.equal((await drop()).errcode, 0);
+});
+
 test('functions', async () => {
   await deploy({ echo: '(event) => ({ name: event.name, source: require("wx-server-sdk").getWXContext().SOURCE })', broken: '() => { throw new Error("no stock"); }' });
   assert.deepEqual(await cloud('invoke_cloud_function', 'echo', { name: '茶' }), { name: '茶', source: 'wx_http' });
