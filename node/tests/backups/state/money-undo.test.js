@@ -9,8 +9,8 @@ const { PRELUDE } = require('./shop');
 
 /** Settles an open booking, and then does what the number of its order says. */
 const SETTLED = `${PRELUDE}exports.main = async ({ outTradeNo, totalFee }) => {
-  await db.collection('bookings').where({ _id: outTradeNo, state: 'open' }).update({ data: { state: 'paid' } });
-  while (outTradeNo === 'parked' && !(await db.collection('goods').where({ _id: 'go' }).count()).total) await new Promise((resolve) => setTimeout(resolve, 50));
+  await db.collection('bookings').where({ _id: Number(outTradeNo.split('-id')[1]) || outTradeNo, state: 'open' }).update({ data: { state: 'paid' } });
+  while (outTradeNo.startsWith('parked') && !(await db.collection('goods').where({ _id: outTradeNo }).count()).total) await new Promise((resolve) => setTimeout(resolve, 50));
   if (/^(nested|parked|crashed)/.test(outTradeNo)) await cloud.callFunction({ name: 'credit', data: { totalFee } });
   if (outTradeNo === 'crashed') process.exit(1);
   return { errcode: 0 };
@@ -21,10 +21,17 @@ const LATE = `${PRELUDE}exports.main = async () => {
   if (!(await db.collection('goods').where({ _id: 'ready' }).count()).total) throw new Error('not yet');
   await db.collection('wallets').doc('ann').update({ data: { fen: db.command.inc(1) } });
 };`;
+/** Has `checkout` make its request, and may crash afterwards. */
+const OUTER = `${PRELUDE}exports.main = async ({ data, crashes }) => {
+  const { result } = await cloud.callFunction({ name: 'checkout', data });
+  if (crashes) process.exit(1);
+  return result;
+};`;
 const FUNCTIONS = {
+  outer: { source: OUTER },
   late: { source: LATE, triggers: [{ name: 'late', type: 'change', collection: 'bookings', filter: { _id: 'waiting', state: 'paid' }, retries: 100 }] },
   settled: { source: SETTLED, timeout: 60 },
-  credit: { source: CREDIT, triggers: [{ name: 'bonus', type: 'change', collection: 'bookings', filter: { _id: 'triggered', state: 'paid' } }] },
+  credit: { source: CREDIT, triggers: [{ name: 'bonus', type: 'change', collection: 'bookings', filter: { _id: { $in: ['triggered', 'triggered-missed'] }, state: 'paid' } }] },
 };
 
 const { site, cloudPay, order, refund, sent, notify, notices, delivered, deliverUndone, wallet, backUp, restore }
@@ -69,6 +76,21 @@ test('a refund whose call crashes before it is stored is not paid again under a 
   assert.equal((await refund('crashed-2', request)).resultCode, 'SUCCESS');
 });
 
+test('nor is that of a call without a key, or of its nested call', async () => {
+  await notify(await order('unkeyed'));
+  await delivered();
+  const before = sent();
+  const request = (outRefundNo, refundFee) => ({ outTradeNo: 'unkeyed', outRefundNo, totalFee: FEN, refundFee });
+  const nested = (outRefundNo, crashes) => site.attempt(['fn', 'invoke', 'outer', '-d', JSON.stringify({ data: { method: 'refund', request: request(outRefundNo, 200) }, crashes })]);
+  await assert.rejects(cloudPay('refund', { ...request('unkeyed-1', 100), crashes: true }));
+  assert.match((await cloudPay('refund', request('unkeyed-2', 100))).errCodeDes, /`unkeyed-1` of 100 fen .* was made/);
+  // A call that has returned keeps no further refund from being sent.
+  assert.equal((await nested('nested-1', false)).status, 0);
+  assert.notEqual((await nested('nested-2', true)).status, 0);
+  assert.match((await nested('nested-3', false)).stdout, /`nested-2` of 200 fen .* was made/);
+  assert.equal(sent(), before + 3);
+});
+
 test('an order that was paid while it was removed is credited once after the undo', async () => {
   const [payment, fen] = [await order('removed'), await wallet()];
   await site.cli('db', 'delete', 'orders', '{"_id": "removed"}');
@@ -111,6 +133,26 @@ test('an undo counts the writes of nested calls and triggers', async () => {
   assert.deepEqual(await notices(), []);
 });
 
+test('an undo is refused if a callback or its trigger has missed a document that has no number of the payment', async () => {
+  const refuses = (undo, number) => site.refuses(undo, 6, new RegExp(`\\(1: \\S+/${number}\\) .* documents that their functions looked for`));
+  const payment = await order('nested-id7', 'settled');
+  await site.cli('db', 'insert', 'bookings', '{"_id": 7, "state": "open"}');
+  await site.cli('db', 'delete', 'bookings', '{"_id": 7}');
+  await notify(payment);
+  await delivered();
+  await refuses(await undoOf('bookings'), 'nested-id7');
+
+  for (const number of ['nested-missed', 'triggered-missed']) {
+    const [pay, fen] = [await book(number), await wallet()];
+    await site.cli('db', 'delete', 'wallets', '{"_id": "ann"}');
+    const undo = await undoOf('wallets');
+    await pay();
+    await retry(() => refuses([...undo, '--dry-run'], number));
+    await refuses(undo, number);
+    await site.cli('db', 'insert', 'wallets', JSON.stringify({ _id: 'ann', fen }));
+  }
+});
+
 test('an undo waits for a trigger that has yet to handle the write of a notice', async () => {
   const fen = await wallet();
   await (await book('waiting'))();
@@ -130,8 +172,26 @@ test('a callback that crashes after a write is held, not repeated', async () => 
 test('a notice is held for inspection if the restored moment lies between its writes', async () => {
   await (await book('parked'))(() => until(async () => await stateOf('parked') === 'paid'));
   const at = await backUp();
-  await site.cli('db', 'insert', 'goods', '{"_id": "go"}');
+  await site.cli('db', 'insert', 'goods', '{"_id": "parked"}');
   await delivered();
   await restore(at);
   await discardHeld(/only a part of what its function wrote/);
+});
+
+test('a callback that was cut off is listed in no copy, and is delivered again once its write is undone', async () => {
+  const [fen, node] = [await wallet(), site.nodes[0]];
+  const isListed = async (env) => (await site.attempt(['doctor', '--env', env, '-o', 'json'])).stdout.includes('calls_cut_off');
+  await (await book('parked-killed'))(() => until(async () => await stateOf('parked-killed') === 'paid'));
+  await node.server.kill();
+  await site.restart(node);
+  await retry(async () => assert.match((await notices())[0].last_error, /interrupted after it had an effect/));
+  await restore(await backUp(), '--as', 'copy');
+  assert.deepEqual([await isListed('prod'), await isListed('copy')], [true, false]);
+
+  assert.equal((await site.value(...await undoOf('bookings'))).held_notices, 1);
+  assert.match((await notices())[0].last_error, /an undo has taken back what its function wrote/);
+  assert.equal(await isListed('prod'), false);
+  await site.cli('db', 'insert', 'goods', '{"_id": "parked-killed"}');
+  await deliverUndone();
+  assert.deepEqual([await stateOf('parked-killed'), await wallet()], ['paid', fen + FEN]);
 });

@@ -5,6 +5,7 @@ const assert = require('node:assert/strict');
 const { test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { retry, until } = require('../../lib/wait');
+const { Owner } = require('../../wechat/books/owner');
 const { FEN, moneyShop } = require('./money-shop');
 const { PRELUDE } = require('./shop');
 
@@ -50,13 +51,17 @@ test('the notice of an open order that a restore removes is held, unless the app
   await site.cli('policy', 'set', 'triggers=false');
   for (const payment of [earlier, waiting]) await notify(payment);
   const plan = await restore(at);
-  assert.match(plan, /open orders were placed after the moment.*: \S+\/missing, \S+\/repeated, \S+\/waiting\n/);
+  assert.match(plan, /open orders were placed after the moment.*: \S+\/missing, \S+\/repeated\n/);
+  assert.match(plan, /paid orders were placed after the moment.*: \S+\/waiting\n/);
   assert.match(plan, /notices arrived after the moment.*: \S+\/earlier\n/);
   await site.cli('policy', 'set', 'triggers=true');
   for (const payment of [lost, await order('repeated')]) await notify(payment);
 
   await retry(async () => assert.deepEqual((await notices()).map((one) => [one.out_trade_no, one.abandoned]), [['missing', true], ['waiting', true]]));
   assert.deepEqual([await wallet(), await site.findings(/pay_und/)], [3 * FEN, ['pay_undelivered']]);
+  const { stderr: again } = await site.attempt(['backup', 'restore', '--at', at, '--dry-run']);
+  assert.match(again, /paid orders were placed after the moment.*: \S+\/missing, \S+\/repeated, \S+\/waiting\n/);
+  assert.doesNotMatch(again, /open orders/);
   for (const { id, out_trade_no: _id, last_error: reason } of await notices()) {
     assert.match(reason, /restore .* may have removed the order/);
     await site.cli('db', 'insert', 'orders', JSON.stringify({ _id, paid: false }));
@@ -130,4 +135,20 @@ test('a dead letter runs again after a restore has undone its retry', async () =
   await restore(at);
   await site.cli('fn', 'dead-letters', 'give', '--retry', 'all');
   assert.equal(await wallet(), fen + 1);
+});
+
+test('a recovery does not repeat a refund that was made after the last backup', async () => {
+  const owner = new Owner({ site }, () => {});
+  const invoke = async (method, request) => JSON.stringify(await site.value('fn', 'invoke', 'checkout', '-d', JSON.stringify({ method, request })));
+  const third = (outRefundNo) => invoke('refund', { outTradeNo: 'recovered', outRefundNo, totalFee: FEN, refundFee: 1500 });
+  await notify(await order('recovered'));
+  await delivered();
+  await owner.backUp();
+  assert.match(await third('lost'), /refundId/);
+  await owner.recover();
+  const before = sent();
+  assert.match(await third('repeated'), /was not sent, because the order already has a refund, and this environment was recovered/);
+  assert.equal(sent(), before);
+  await invoke('queryRefund', { outRefundNo: 'lost' });
+  assert.match(await third('after-the-query'), /refundId/);
 });
