@@ -21,7 +21,11 @@ export function Callers({ env, name }: { env: string; name: string }) {
   );
   return (
     <Section title={t('groups.callers.title')} actions={link}>
-      <Facts facts={[{ label: t('callers.list'), value: list ? <SettingValue kind="callers" value={list} /> : t('callers.undeclared') }]} />
+      <Facts
+        facts={[
+          { label: t('callers.list'), value: list ? <SettingValue kind="callers" value={list} /> : t('callers.undeclared') },
+        ]}
+      />
     </Section>
   );
 }
