@@ -52,8 +52,6 @@ pub(crate) fn plan(
         let web = web::stage(&mut tree, &layout, options)?;
         let existing = tree.json(&path)?;
         survey = survey::run(&tree, &layout, &web, &existing, !dry_run, &mut findings);
-        let unsurveyed = layout.strings_of_other_apps(&tree);
-        survey.proposals.retain(|it| !unsurveyed.contains(it.edit.name()));
         hosting::settings::report(&tree, &layout, options.env.as_deref(), !dry_run, &mut findings);
         survey.adjust(export, options, &existing, &mut findings);
         survey.files.settle(&layout.saved, &commands, export, &existing, &mut findings);

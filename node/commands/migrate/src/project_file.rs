@@ -10,6 +10,7 @@ use yunbase_cli::language::Text;
 use yunbase_cli::project_edit::{edit, set};
 
 use crate::install::CLIENT;
+use crate::presets::CLOSED;
 use crate::report::Finding;
 use crate::script::has_code;
 use crate::survey::Survey;
@@ -129,6 +130,7 @@ fn merge(
             // Without its rules, the collection stays undeclared, or a deploy would create it open to users.
             Some(rules) if has(existing, &path) || !saved.allow_or_offer(&path, &rules, findings) => {}
             Some(rules) => add(&path, rules)?,
+            None if survey.closed.contains(name) => add(&path, json!(CLOSED))?,
             None => add(&["collections", name], json!({}))?,
         }
     }

@@ -54,7 +54,11 @@ pub(crate) struct Survey {
     pub(crate) collections: BTreeSet<String>,
     /// Those of `collections` that a function fills only if it can create them, so that a deploy must not.
     pub(crate) seeded: BTreeSet<String>,
+    /// Those of `collections` that this run closes, because only functions use them.
+    pub(crate) closed: BTreeSet<String>,
     uses: BTreeMap<String, collections::Uses>,
+    /// The strings of the apps that are not migrated. They may use whatever has such a name.
+    unsurveyed: BTreeSet<String>,
     /// The rules that `cloudbaserc.json` gives to collections.
     pub(crate) declared_rules: BTreeMap<String, Value>,
     /// The environment variables that functions read, other than those of the platform.
@@ -95,13 +99,13 @@ pub(crate) fn run(
     staged: bool,
     findings: &mut Vec<Finding>,
 ) -> Survey {
-    let mut survey = Survey::default();
+    let mut survey = Survey { unsurveyed: layout.strings_of_other_apps(tree), ..Survey::default() };
     let sources = Sources::read(tree, layout, web_code, staged, &mut survey, findings);
     environments::find(tree, &sources, &mut survey, findings);
     let web_names = web::names(tree, &sources);
     collections::find(&sources, &mut survey, findings);
     survey.take_declared_rules(tree, layout, project_file, findings);
-    collections::offer_closing(&web_names, project_file, &mut survey);
+    collections::close_unused(layout, &web_names, project_file, &mut survey);
     rules::report(&survey, project_file, findings);
     let settings = declared::functions(layout);
     let callers = Callers {
@@ -126,6 +130,7 @@ pub(crate) fn run(
     replacements::find(&sources, findings);
     ai::find(&sources, findings);
     report_layout(tree, layout, findings);
+    survey.proposals.retain(|it| !survey.unsurveyed.contains(it.edit.name()));
     for finding in findings.iter_mut().filter(|it| sources.is_unused(&it.file)) {
         finding.task = Task::Unused;
     }

@@ -53,7 +53,8 @@ async function openShop(env, called, functions, files = {}) {
   };
 
   const { edits } = await migrate();
-  assert.equal(JSON.parse(readFileSync(path.join(project, 'yunbase.json'), 'utf8')).policy.compatibility, '0.6');
+  const { policy, collections } = JSON.parse(readFileSync(path.join(project, 'yunbase.json'), 'utf8'));
+  assert.deepEqual([policy.compatibility, collections.orders.rules], ['0.6', 'ADMINONLY']);
   await cliAside('env', 'create', env);
   await cli('deploy', project);
   const merchant = wechat.pay.credentials;
@@ -74,10 +75,10 @@ async function openShop(env, called, functions, files = {}) {
       return (await auth('signin', { username: 'bo_bo', password })).access_token;
     },
 
-    /** Checks that the report offered exactly `expected` and to close the orders, and deploys the project with that. */
+    /** Checks that the report offered exactly `expected`, and deploys the project with that. */
     async applyOffers(expected) {
       const offered = Object.fromEntries(edits.map((edit) => [edit.path.join('.'), edit.value]));
-      assert.deepEqual(offered, { 'collections.orders.rules': 'ADMINONLY', ...expected });
+      assert.deepEqual(offered, expected);
       await migrate('--apply', edits.map(({ id }) => id).join());
       const again = await migrate();
       assert.deepEqual([again.changes, again.edits], [[], []]);
@@ -117,10 +118,10 @@ test('a checkout that is its own callback places orders once its offer is applie
   await shop.forgeAndPay(['buy']);
 });
 
-test('a separate callback needs no offer, and its helper is closed by one', async () => {
+test('a separate callback and its helper are closed without an offer', async () => {
   const paid = "return (await cloud.callFunction({ name: 'grant', data: event })).result;";
   const shop = await openShop('separate', ['buy'], { buy: order('paid'), paid, grant: SETTLE });
-  await shop.applyOffers({ 'functions.grant.callers': ['paid'] });
+  await assert.rejects(shop.call('grant', { outTradeNo: 'any' }), { status: 403 });
   await assert.rejects(shop.call('relay', { to: 'grant', text: '{"outTradeNo": "any"}' }), /callers/);
   await shop.forgeAndPay(['paid', 'grant']);
 });

@@ -9,6 +9,7 @@ use yunbase_cli::text;
 use super::Report;
 use super::tasks::{self, Rank};
 use crate::export::Imported;
+use crate::presets::CLOSED;
 
 /// The places or files that are listed before the rest is counted.
 pub(super) const LISTED_MAX: usize = 3;
@@ -127,6 +128,15 @@ impl Printer<'_> {
             with("false", 2 * LISTED_MAX)
                 .map(|names| text!("Users cannot call directly: {names}", "用户不能直接调用：{names}")),
         );
+        let closed = members("collections").filter(|(_, it)| it["rules"] == CLOSED);
+        let closed = Vec::from_iter(closed.map(|(name, _)| name));
+        if !closed.is_empty() {
+            let names = listed(&closed, usize::MAX, language);
+            lines.push(text!(
+                "Closed to pages: {names}. If a page needs one, change its `rules` in yunbase.json.",
+                "页面不能访问的集合：{names}。如果页面需要其中某个，请在 yunbase.json 中修改它的 `rules`。"
+            ));
+        }
         for (name, list) in members("functions").filter_map(|(name, it)| Some((name, it.get("callers")?))) {
             lines.push(text!("Callers of {name}: {list}", "{name} 的调用方：{list}"));
         }

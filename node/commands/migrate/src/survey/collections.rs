@@ -10,8 +10,10 @@ use super::requests::Request;
 use super::sources::{Side, Sources};
 use super::{Survey, requests};
 use crate::flow::{Site, Strings, Values};
+use crate::layout::Layout;
 use crate::presets::CLOSED;
 use crate::report::{Finding, Proposal, Step};
+use crate::tree::is_outside;
 
 /// How the project uses one collection.
 #[derive(Debug, Default)]
@@ -78,8 +80,11 @@ pub(super) fn find(sources: &Sources<'_>, survey: &mut Survey, findings: &mut Ve
     creations(sources, survey, findings);
 }
 
-/// Offers to close the collections that no page seems to use.
-pub(super) fn offer_closing(web_names: &BTreeSet<String>, project_file: &Value, survey: &mut Survey) {
+/// Closes the collections that no page seems to use, because a function may trust a document that a user has added.
+/// If the project may be in service, or have pages elsewhere, that is only offered.
+pub(super) fn close_unused(layout: &Layout, web_names: &BTreeSet<String>, project_file: &Value, survey: &mut Survey) {
+    let has_all_pages = !layout.packages.is_empty() && !layout.functions.values().any(|folder| is_outside(folder));
+    let may_close = has_all_pages && layout.saved.is_first_run();
     let mut lines = Vec::new();
     for name in survey.collections.difference(&survey.seeded) {
         let (uses, own) = (survey.uses.get(name), &project_file["collections"][name]);
@@ -88,6 +93,10 @@ pub(super) fn offer_closing(web_names: &BTreeSet<String>, project_file: &Value, 
             && !survey.declared_rules.contains_key(name)
             && own["rules"].is_null()
         {
+            if may_close && !survey.unsurveyed.contains(name) {
+                survey.closed.insert(name.clone());
+                continue;
+            }
             let place = uses.and_then(|uses| uses.first_place.clone());
             survey.proposals.push(Proposal::close_collection(name, place));
             lines.push(format!("\"{name}\": {{\"rules\": \"{CLOSED}\"}}"));

@@ -1,6 +1,6 @@
 //! Chooses what functions declare: the `callers` of those that act on WeChat's events, and `OPENID_OPTIONAL`.
 //!
-//! Only the list of a callback or push handler that no page calls is written; the others are offered.
+//! A first run writes the list of a callback, a push handler or one of their helpers if no page calls it; the others are offered.
 //! A list that the project has is never shortened.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -92,36 +92,45 @@ pub(super) fn list_callers(
 ) {
     // The other functions run only for keys and triggers, whose chains need no entry.
     let active = with_callees(code, |name| roles[name].is_guarded || roles[name].has_users || !roles[name].is_uncalled);
+    let gets_list = |name: &str, role: &Role| {
+        let is_only_helper = role.is_uncalled && !survey.unsurveyed.contains(name);
+        role.is_guarded
+            && own_list(sources, name).is_none()
+            && (role.is_receiver || is_only_helper)
+            && !role.has_users
+            // A function outside the folder may have pages outside it too.
+            && !is_outside(&sources.layout.functions[name])
+            && sources.layout.saved.is_first_run()
+    };
+    let written = roles.iter().filter(|&(&name, role)| gets_list(name, role));
+    let written: BTreeSet<&str> = written.map(|(&name, _)| name).collect();
     // Invoke rules do not apply to nested calls, so only a list puts a function out of reach.
     let is_reachable = |name: &str| {
-        let is_open = own_list(sources, name).map_or(!roles[name].is_receiver, |list| list.admits(USERS));
+        let is_closed = roles[name].is_receiver || written.contains(name);
+        let is_open = own_list(sources, name).map_or(!is_closed, |list| list.admits(USERS));
         is_open || roles[name].has_users
     };
     for (&name, role) in roles.iter().filter(|(_, role)| role.is_guarded) {
         let folder = &sources.layout.functions[name];
         let finding = |kind, message| Finding::new(folder, None, kind, message);
-        let own = own_list(sources, name);
+        let (own, is_written) = (own_list(sources, name), written.contains(name));
         let lacks = |entry: &str| own.is_none_or(|list| !list.admits(entry));
         let mut list = BTreeSet::from_iter(own.into_iter().flat_map(Callers::entries));
         list.extend(role.is_receiver.then_some(WECHAT));
         let mut for_users = Vec::from_iter((role.has_users && lacks(USERS)).then_some(USERS));
         for &caller in active.iter().filter(|it| code[**it].callees.contains(name) && lacks(it)) {
+            // A helper must admit the callbacks that need it, even those that users can call.
+            let is_needed = is_written && !role.is_receiver && roles[caller].is_guarded;
             if code[caller].is_relay {
                 // An unlisted function counts as whoever started the chain.
                 list.extend(roles[caller].is_guarded.then_some(WECHAT));
                 findings.push(finding("access", RELAY).about(&format!("{caller} -> {name}")).to(Task::Check));
-            } else if is_reachable(caller) {
+            } else if is_reachable(caller) && !is_needed {
                 for_users.push(caller);
             } else {
                 list.insert(caller);
             }
         }
-        // A function outside the folder may have pages outside it too.
-        let is_written = own.is_none()
-            && role.is_receiver
-            && !role.has_users
-            && !is_outside(folder)
-            && sources.layout.saved.is_first_run();
         if is_written {
             survey.lists.insert(name.to_owned(), json!(list));
         }

@@ -107,19 +107,26 @@ fn the_rules_of_cloudbaserc_are_taken_over() {
 }
 
 #[test]
-fn a_collection_that_only_functions_use_is_closed_only_on_request() {
-    let function = "db.collection('sessions').add({ data: { token } })";
-    let project = Project::with(&[INIT, (FUNCTION, function)]);
+fn a_first_run_closes_a_collection_that_only_functions_use_and_a_later_one_offers_that() {
+    let function = "db.collection('admins').get(); db.collection('notes').get()";
+    let project = Project::with(&[INIT, ("a.js", "db.collection('notes').get()"), (FUNCTION, function)]);
+    let report = project.migrate();
+    let closed = json!({ "admins": { "rules": "ADMINONLY" }, "notes": {} });
+    assert_eq!(collections(&project), closed);
+    assert!(report.to_string().contains("Closed to pages: admins."), "{report}");
+
+    project.write("yunbase.json", "{}");
     let edits = project.migrate().edits;
-    assert_eq!(collections(&project), json!({ "sessions": {} }));
-    project.apply(&[edits[0].edit.id()]).unwrap();
-    let closed = json!({ "sessions": { "rules": "ADMINONLY" } });
+    assert_eq!(collections(&project), json!({ "admins": {}, "notes": {} }));
+    let offer = edits.iter().find(|it| it.edit.name() == "admins").unwrap();
+    project.apply(&[offer.edit.id()]).unwrap();
     assert_eq!(collections(&project), closed);
 }
 
 #[test]
 fn a_collection_of_functions_that_stays_open_is_named_until_it_has_rules() {
     let project = Project::with(&[INIT, ("a.js", "show('basket')"), (FUNCTION, "db.collection('basket').get()")]);
+    project.write("yunbase.json", r#"{"preset": "production"}"#);
     let line = r#"close them in `collections`: "basket": {"rules": "ADMINONLY"}"#;
     let is_named = || project.migrate().configure.iter().any(|it| it.message.contains(line));
     assert!(is_named());

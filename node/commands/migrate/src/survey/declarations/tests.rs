@@ -37,7 +37,7 @@ fn declarations(project: &Project) -> Value {
 }
 
 #[test]
-fn only_the_list_of_a_callback_is_written_and_it_admits_no_user() {
+fn the_lists_of_a_callback_and_its_helper_are_written_and_admit_no_user() {
     let project = shop(
         "['buy', 'balance', 'relay', 'mail']",
         &[
@@ -50,10 +50,19 @@ fn only_the_list_of_a_callback_is_written_and_it_admits_no_user() {
             ("relay", "cloud.callFunction({ name: event.to || 'paid' })"),
         ],
     );
-    let written = json!({ "paid": ["@wechat"] });
-    let offered = json!({ "paid": ["@wechat", "balance"], "grant": ["paid"], "mail": ["@users", "grant"] });
+    let written = json!({ "paid": ["@wechat"], "grant": ["paid"] });
+    let offered = json!({ "paid": ["@wechat", "balance"], "mail": ["@users", "grant"] });
     assert_eq!(declarations(&project), json!([written, offered]));
     assert!(project.migrate().to_string().contains("relay -> paid"));
+}
+
+#[test]
+fn the_helpers_of_helpers_are_closed_and_a_caller_for_users_is_offered() {
+    let grant = "cloud.callFunction({ name: 'journal' })";
+    let functions = [("buy", ORDER), ("paid", CALLS_GRANT), ("grant", grant), ("journal", ""), ("gift", CALLS_GRANT)];
+    let written = json!({ "paid": ["@wechat"], "grant": ["paid"], "journal": ["grant"] });
+    let offered = json!({ "grant": ["gift", "paid"] });
+    assert_eq!(declarations(&shop("['buy', 'gift']", &functions)), json!([written, offered]));
 }
 
 #[test]
@@ -63,8 +72,8 @@ fn a_checkout_that_is_its_own_callback_is_the_first_task_whatever_it_mentions() 
         let project = shop("['paid']", &[("paid", &code), ("grant", "")]);
         let text = project.migrate().to_string();
         assert!(text.contains(" 1. NO ORDER"), "{text}");
-        let offered = json!({ "paid": ["@users", "@wechat"], "grant": ["paid"] });
-        assert_eq!(declarations(&project), json!([{}, offered]));
+        let offered = json!({ "paid": ["@users", "@wechat"] });
+        assert_eq!(declarations(&project), json!([{ "grant": ["paid"] }, offered]));
     }
 }
 
@@ -85,7 +94,7 @@ fn a_callback_that_pages_call_to_query_an_order_stays_open_to_them() {
 fn notices_reach_the_helper_of_a_callback_that_computes_a_name() {
     let paid = format!("{CALLS_GRANT}; cloud.callFunction(event.next)");
     let project = shop("['buy']", &[("buy", ORDER), ("paid", &paid), ("grant", "")]);
-    let expected = json!([{ "paid": ["@wechat"] }, { "grant": ["@wechat"] }]);
+    let expected = json!([{ "paid": ["@wechat"], "grant": ["@wechat"] }, {}]);
     assert_eq!(declarations(&project), expected);
 }
 
