@@ -186,7 +186,7 @@ test('a function that such a callback calls has no user and no privilege, on eit
   const [ann, bob] = [await newWechatUser(), await newWechatUser()];
   await harness.db().createCollection('overlaps');
   const as = ({ token }, work, values) => harness.call('overlapping', { work: String(work), values }, { node: dev.http[0], token });
-  for (const [creator, ofCreator] of [[ann, [ann.openid, 'wx_client,scf', 'served']], [{}, ['none', 'server,scf', 'served']]]) {
+  for (const [creator, ofCreator] of [[ann, [ann.openid, 'wx_client,scf', 'served']], [{}, ['none', 'server,scf', 'refused']]]) {
     const server = net.createServer((socket) => socket.pipe(socket));
     const [port, connected] = [await listen(server, ADDRESS), once(server, 'connection')];
     const first = as(creator, async ({ port, host }) => {
