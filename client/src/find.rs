@@ -4,7 +4,7 @@ use crate::cursor::{Cursor, Snapshot};
 use std::collections::VecDeque;
 use std::marker::PhantomData;
 
-use bson::Document;
+use bson::{Bson, Document};
 use bytes::Bytes;
 use futures::Stream;
 use serde::de::DeserializeOwned;
@@ -178,6 +178,11 @@ impl<T> Find<T> {
         Ok(Cursor::new(client, collection, Op::Find(find)))
     }
 
+    /// Whether pages are found by their offset, because the result is not in the order of `_id`.
+    fn continues_by_offset(&self) -> bool {
+        !self.sort.is_empty() || has_near(&self.filter.0)
+    }
+
     async fn raw_page(&self, page: u64) -> Result<proto::Found> {
         // In a request, 0 means no limit.
         if self.limit == Some(0) {
@@ -226,12 +231,25 @@ impl<T: DeserializeOwned> Find<T> {
     }
 
     /// All documents of the result, in memory. Set a [`limit`](Self::limit) when there may be many.
+    ///
+    /// A result that is sorted or ordered by distance, and exceeds one page, is read through a [`cursor`](Self::cursor).
     pub async fn all(self) -> Result<Vec<T>>
     where
         T: 'static,
     {
+        let (skip, limit, is_from_start) = (self.skip, self.limit, self.after.is_empty());
         let mut reader = PageReader { find: self, page: VecDeque::new(), ended: false };
         let mut documents = Vec::new();
+        reader.read_page().await?;
+        if !reader.ended && reader.find.limit != Some(0) && is_from_start && reader.find.continues_by_offset() {
+            // Separate pages would shift under concurrent writes.
+            let mut cursor = Self { skip, limit, after: Bytes::new(), ..reader.find }.cursor()?;
+            let mut pages = Vec::new();
+            while let Some(page) = cursor.page_raw().await? {
+                pages.extend(page);
+            }
+            return pages.iter().map(|document| wire::to_value(document)).collect();
+        }
         while let Some(document) = reader.next().await? {
             documents.push(wire::to_value(&document)?);
         }
@@ -246,6 +264,15 @@ impl<T: DeserializeOwned> Find<T> {
         use futures::StreamExt;
         self.stream_raw().map(|document| wire::to_value(&document?))
     }
+}
+
+fn has_near(filter: &Document) -> bool {
+    filter.iter().any(|(name, value)| match value {
+        _ if name.starts_with("$near") => true,
+        Bson::Document(inner) => has_near(inner),
+        Bson::Array(branches) => branches.iter().filter_map(Bson::as_document).any(has_near),
+        _ => false,
+    })
 }
 
 /// A result being read.

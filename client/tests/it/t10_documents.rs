@@ -66,7 +66,11 @@ async fn long_results_come_in_pages_and_keep_order_skip_and_limit() {
     assert_eq!(cities.find(all()).limit(0).all().await.unwrap(), []);
     let page = cities.find(all()).limit(0).page().await.unwrap();
     assert_eq!(page.documents, []);
-    let descending = cities.find(all()).sort_by_descending("population").page_documents(60).limit(130).all().await;
+    let sorted = || cities.find(all()).sort_by_descending("population").page_documents(60).limit(130);
+    // Several sorted pages need a cursor, which the fake lacks.
+    assert_eq!(sorted().all().await.unwrap_err().code(), "DATABASE_INVALID_OPERRATOR");
+    assert_eq!(sorted().limit(60).all().await.unwrap().len(), 60);
+    let descending = futures::TryStreamExt::try_collect::<Vec<_>>(sorted().stream()).await;
     assert_eq!(descending.unwrap(), many.iter().rev().take(130).cloned().collect::<Vec<_>>());
 
     let page = cities.find(gte("population", 10)).page_documents(5).page().await.unwrap();
