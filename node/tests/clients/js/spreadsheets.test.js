@@ -3,7 +3,7 @@
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
-const { mkdtempSync, readFileSync, rmSync, writeFileSync } = require('node:fs');
+const { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } = require('node:fs');
 const { tmpdir } = require('node:os');
 const path = require('node:path');
 const { crc32, inflateRawSync } = require('node:zlib');
@@ -66,6 +66,18 @@ for (const conflict of ['merge', 'replace']) {
     assert.deepEqual((await all(copy)).map(({ name, stock }) => [name, stock]), [['white', 50], ['black', 100], ['erased', 7]]);
   });
 }
+
+test('a second merge of a workbook does not add its new row again', async () => {
+  const goods = await collection([{ _id: 'z', name: 'green' }]);
+  const [first, second] = ['first', 'second'].map((name) => path.join(folder, `${name}.xlsx`));
+  yunbase('db', 'export', goods.collectionName, '-f', first);
+  copyFileSync(first, second);
+  const added = { '</sheetData>': '<row r="3"><c r="B3" t="inlineStr"><is><t>new</t></is></c></row></sheetData>' };
+  edit(first, added);
+  edit(second, { ...added, '>green<': '>white<' });
+  for (const file of [first, first, second]) yunbase('db', 'import', goods.collectionName, file, '--conflict', 'merge');
+  assert.deepEqual((await all(goods)).map(({ name }) => name), ['new', 'white']);
+});
 
 test('a base outlasts a rename and a restore, and its values come back only on request', async () => {
   const menu = await collection([{ _id: 'a', stock: 30 }]);

@@ -19,6 +19,10 @@ use super::{ROW_BYTES_MAX, Refusal};
 pub(super) const SAMPLE_BYTES: usize = 64 << 10;
 /// The codes that the Big5 standard gives to punctuation and to frequently used characters.
 const BIG5_FREQUENT: RangeInclusive<u16> = 0xa140..=0xc67e;
+/// The Hangul syllables of EUC-KR. GB 18030 has frequently used characters at the same codes.
+const HANGUL: RangeInclusive<u16> = 0xb0a1..=0xc8fe;
+/// Punctuation and symbols, in both EUC-KR and GB 18030.
+const SYMBOLS: RangeInclusive<u16> = 0xa1a1..=0xa9fe;
 /// What GB 18030 decodes its unassigned codes to.
 const PRIVATE_USE: RangeInclusive<char> = '\u{e000}'..='\u{f8ff}';
 /// Stands for bytes that are invalid in the source encoding. It is invalid in UTF-8 too, so the reader of the decoded text
@@ -86,7 +90,28 @@ pub(super) fn detect(sample: &[u8]) -> Result<Known, Refusal> {
             "the text could be GB 18030 (GBK) or Big5; name its encoding with --encoding gb18030 or --encoding big5",
         ));
     }
+    if encoding == GB18030 && is_hangul(sample) {
+        return Err(Refusal::new(
+            "encoding_korean",
+            "the text could be GB 18030 (GBK) or Korean; name its encoding with --encoding gb18030 or --encoding euc-kr",
+        ));
+    }
     Ok(encoding)
+}
+
+/// Whether EUC-KR reads every letter outside ASCII as Hangul. Chinese text of more than a few characters has others.
+fn is_hangul(sample: &[u8]) -> bool {
+    let mut bytes = sample.iter().copied();
+    while let Some(lead) = bytes.find(|byte| !byte.is_ascii()) {
+        let is_korean = |trail: u8| {
+            let code = u16::from_be_bytes([lead, trail]);
+            trail >= 0xa1 && (HANGUL.contains(&code) || SYMBOLS.contains(&code))
+        };
+        if !bytes.next().is_none_or(is_korean) {
+            return false;
+        }
+    }
+    true
 }
 
 /// Nearly all of GBK is valid Big5, so only frequent characters make that reading plausible.

@@ -194,6 +194,7 @@ pub(super) fn inspect(
     let mut base = None;
     if let Some(sample) = sample.as_ref().filter(|_| is_sheet && findings.inserts_only) {
         base = Base::read(&text.input, sample, options)?;
+        findings.export_id = base.as_ref().and_then(|base| base.salt.clone());
     }
     if let Some(sample) = sample.filter(|_| has_documents || base.is_some()) {
         plan.root = names::tree(&sample.field_names(&names), options.flat_names)?;

@@ -4,7 +4,7 @@ use std::io::Cursor;
 
 use bson::{Document, doc};
 use clap::Parser;
-use encoding_rs::{BIG5, GB18030, WINDOWS_1252};
+use encoding_rs::{BIG5, EUC_KR, GB18030, WINDOWS_1252};
 
 use super::*;
 
@@ -128,6 +128,16 @@ fn short_text_that_would_be_misread_needs_its_encoding() {
         assert_refused(&bytes, "", code, "--encoding");
         let imported = import(&bytes, &format!("--encoding {}", encoding.name()));
         assert_eq!(imported.documents(), [doc! {"city": city, "zone": "a"}]);
+    }
+}
+
+#[test]
+fn korean_is_never_read_as_chinese() {
+    for word in ["서울", "부산", "김민수", "사과", "커피", "배", "고기", "대구", "감자", "우유"] {
+        let bytes = EUC_KR.encode(&format!("id,note\r\n1,{word}\r\n")).0.into_owned();
+        let refusal = inspect(Input::stream(std::io::Cursor::new(bytes.clone())), &Options::default()).err();
+        assert!(refusal.is_some_and(|refusal| refusal.message.contains("--encoding")), "{word}");
+        assert_eq!(import(&bytes, "--encoding euc-kr").documents(), [doc! {"id": "1", "note": word}]);
     }
 }
 

@@ -24,6 +24,8 @@ use crate::write::XLSX_DOCUMENTS_MAX;
 /// The documents of an export from the destination.
 pub(in crate::read::table) struct Base {
     pub(super) header: Header,
+    /// `None` in version 1.
+    pub(in crate::read::table) salt: Option<String>,
     documents: Mutex<SpooledTempFile>,
     hasher: RandomState,
     /// Sorted by hash. It takes 24 MiB for a full sheet.
@@ -55,6 +57,7 @@ impl Base {
         let Some(cells) = Cells::open(input, collection)? else {
             return foreign();
         };
+        let salt = cells.key.as_ref().map(|key| key.salt.clone());
         let mut stream = BufReader::new(GzDecoder::new(cells));
         let mut bytes = Vec::new();
         next_document(&mut stream, &mut bytes)?;
@@ -76,6 +79,7 @@ impl Base {
         index.sort_unstable_by_key(|entry| entry.hash);
         Ok(Some(Self {
             header,
+            salt,
             documents: Mutex::new(documents.into_inner().map_err(io::Error::from)?),
             hasher,
             index,

@@ -57,6 +57,17 @@ fn edited(before: &[Document], after: &[Document], fields: &[&str]) -> Vec<u8> {
     with_base(&exported(after, fields, source()), &base)
 }
 
+#[test]
+fn all_edits_of_one_export_have_one_import_key() {
+    let before = [doc! {"_id": "a", "price": 1}];
+    let key_of = |price: i32| {
+        let file = edited(&before, &[doc! {"_id": "a", "price": price}], &[]);
+        let content = crate::read::ImportKey::of(file.as_slice()).unwrap();
+        content.finish(plan(file, &before, Existing::Merge, "").unwrap().findings())
+    };
+    assert_eq!(key_of(2), key_of(3));
+}
+
 fn position(stored: &[Document], id: &Bson) -> Option<usize> {
     stored.iter().position(|one| one.get("_id") == Some(id))
 }

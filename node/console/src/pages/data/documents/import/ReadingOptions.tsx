@@ -6,7 +6,7 @@ import type { Options } from './rows';
 /** The options with a fixed set of values. */
 const CHOICES = {
   format: ['jsonl', 'json', 'csv', 'xlsx', 'bson'],
-  encoding: ['utf-8', 'gb18030', 'big5', 'utf-16le', 'utf-16be', 'windows-1252'],
+  encoding: ['utf-8', 'gb18030', 'big5', 'euc-kr', 'utf-16le', 'utf-16be', 'windows-1252'],
   separator: [',', ';', 'tab', '|'],
   spaces: ['keep', 'skip'],
   date_order: ['dmy', 'mdy'],
