@@ -1,0 +1,1 @@
+var e={about:`_dLOhd_about`,columns:`_dLOhd_columns`,report:`_dLOhd_report`,options:`_dLOhd_options`,group:`_dLOhd_group`,names:`_dLOhd_names`,radios:`_dLOhd_radios`,lines:`_dLOhd_lines`,counts:`_dLOhd_counts`,conflicts:`_dLOhd_conflicts`};export{e as t};
