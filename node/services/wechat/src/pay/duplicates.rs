@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use bson::{Document, doc};
 use futures::future::BoxFuture;
+use yunbase_base::call::ReadLevel;
 use yunbase_base::clock::now_ms;
 use yunbase_base::functions::keys::{FunctionKeys, Receipt};
 
@@ -24,6 +25,8 @@ use crate::{Context, Wechat};
 
 /// How long after a query the app is taken to store its result.
 const STORING_MS_MAX: i64 = 60_000;
+/// Far more requests of one amount than have an unknown outcome at a time.
+const UNCONFIRMED_MAX: usize = 1000;
 /// For the write that follows the return of a call.
 const RECEIPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// A concurrent request withdraws with three writes. It gets a second, because a function has three by default.
@@ -89,6 +92,7 @@ impl Wechat {
     pub(super) async fn unanswered_like(
         &self,
         context: &Context,
+        client: &Client<'_>,
         key: &OrderKey,
         arguments: &Arguments,
         tap: Option<&Tap>,
@@ -112,8 +116,38 @@ impl Wechat {
         let out_trade_no = arguments.text("out_trade_no")?;
         let transaction_id = arguments.text("transaction_id")?;
         let numbers = (out_trade_no.as_deref(), transaction_id.as_deref());
-        let mut others = self.find_refunds(context, numbers, filter).await?;
+        let mut others = self.find_refunds(context, numbers, filter.clone()).await?;
+        others.extend(Box::pin(self.named_otherwise(context, client, numbers, filter)).await?);
         others.retain(|other| other.id != id);
+        others.sort_by(|one, other| one.id.cmp(&other.id));
+        Ok(others)
+    }
+
+    /// The unconfirmed requests in `filter` that have named this order only by its other number. If WeChat Pay does not say what that
+    /// is, they all count.
+    async fn named_otherwise(
+        &self,
+        context: &Context,
+        client: &Client<'_>,
+        numbers: (Option<&str>, Option<&str>),
+        mut filter: Document,
+    ) -> Result<Vec<RefundNumbers>> {
+        let (by, number) = match numbers {
+            (Some(number), None) => ("out_trade_no", number),
+            (None, Some(number)) => ("transaction_id", number),
+            _ => return Ok(Vec::new()),
+        };
+        filter.insert(by, "");
+        let refunds = self.collection(context, REFUNDS);
+        let mut others: Vec<RefundNumbers> =
+            refunds.find(filter, "requested_at", UNCONFIRMED_MAX, ReadLevel::Linearizable).await?;
+        if !others.is_empty()
+            && let Ok(Ok(order)) = client.order(by, number).await
+        {
+            others.retain(|other| {
+                order["out_trade_no"] == other.out_trade_no || order["transaction_id"] == other.transaction_id
+            });
+        }
         Ok(others)
     }
 
@@ -142,12 +176,13 @@ impl Wechat {
     pub(super) async fn find_concurrent(
         &self,
         context: &Context,
+        client: &Client<'_>,
         key: &OrderKey,
         arguments: &Arguments,
         tap: Option<&Tap>,
         known: &[RefundNumbers],
     ) -> Result<Option<Unanswered>> {
-        let mut others = self.unanswered_like(context, key, arguments, tap).await?;
+        let mut others = self.unanswered_like(context, client, key, arguments, tap).await?;
         others.retain(|other| {
             !known.iter().any(|one| one.id == other.id && one.unanswered_at_ms == other.unanswered_at_ms)
         });

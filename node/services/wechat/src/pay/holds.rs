@@ -22,12 +22,13 @@ use crate::{Context, Wechat};
 /// The `last_error` of a held payment.
 pub(super) const REFUNDED: &str = "held because the order has a refund and may be fully refunded; check it on the merchant platform, then deliver it with --retry if the customer should still get the order, or else --discard it";
 const UNCONFIRMED: &str = "held because a refund of the order has an unknown outcome; check it on the merchant platform, then deliver it with --retry if the customer should still get the order, or else --discard it";
+const UNCHECKED: &str = "held because WeChat Pay could not be asked whether the order has a refund; check it on the merchant platform, then deliver it with --retry if the customer should still get the order, or else --discard it";
 const LOST: &str = "held because a restore or an undo may have removed the order from the app; enter it again if so and deliver this notice with --retry, or refund it and --discard the notice";
 /// A younger notice of a recent order is delivered without asking WeChat Pay, so that ordinary payments cost no request.
 const FRESH_MS: i64 = 5000;
 /// The notice of an older order may have been delayed on its way.
 const RECENT_ORDER_MS: i64 = 120_000;
-/// An outage of WeChat Pay must not stop paid orders for longer.
+/// After this time, an operator must decide on a notice whose check has no result.
 const POSTPONEMENT_MS_MAX: i64 = 600_000;
 /// Within these bounds, the pause before the next check equals the time for which the notice has been postponed.
 const PAUSE_MIN_MS: i64 = 1000;
@@ -121,10 +122,11 @@ impl Wechat {
             (Refunds::BelowTotal, Err(error)) if may_wait => {
                 (postpone(&format!("the check for refunds failed: {error}")), true)
             }
+            (Refunds::BelowTotal, Err(_)) => (hold(UNCHECKED), true),
             (Refunds::BelowTotal, Ok(_)) if notice.postponed_at_ms.is_some() => {
                 (doc! { "$unset": { "postponed_at_ms": "" } }, false)
             }
-            (Refunds::BelowTotal, _) => return Ok(false),
+            (Refunds::BelowTotal, Ok(_)) => return Ok(false),
         };
         let filter = doc! { "_id": &notice.id, "ignores_refunds": { "$ne": true } };
         self.update_notice(&context(), filter, update).await?;

@@ -70,7 +70,7 @@ impl Wechat {
         // A request that cannot be sent must not be recorded as one with an unknown outcome.
         self.check_outside_call(context, "WeChat Pay")?;
         let tap = call.and_then(|key_id| self.tap_of(key_id));
-        let known = self.unanswered_like(context, &key, arguments, tap.as_ref()).await?;
+        let known = self.unanswered_like(context, client, &key, arguments, tap.as_ref()).await?;
         if let Some(earlier) = Box::pin(self.find_possibly_made(client, &known)).await {
             return Ok(Err(blocker.insert(earlier).refusal(&key)));
         }
@@ -84,7 +84,7 @@ impl Wechat {
         }
         // Stored first, because a function is most likely to query a refund whose response was lost.
         let created_ms = self.record_request(context, &key, arguments).await?;
-        *blocker = Box::pin(self.find_concurrent(context, &key, arguments, tap.as_ref(), &known)).await?;
+        *blocker = Box::pin(self.find_concurrent(context, client, &key, arguments, tap.as_ref(), &known)).await?;
         // A repeated number pays nothing.
         if let (None, Some(tap), Some(_)) = (&*blocker, &tap, created_ms) {
             *blocker = Box::pin(self.find_simultaneous(context, &key, arguments, tap)).await?;

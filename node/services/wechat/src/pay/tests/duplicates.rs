@@ -159,6 +159,20 @@ async fn a_request_with_both_numbers_of_its_order_blocks_a_retry_with_either() {
 }
 
 #[tokio::test]
+async fn a_retry_that_names_the_order_by_its_other_number_is_refused() {
+    let shop = Shop::with_paid_order().await;
+    shop.lose(&request("r1")).await;
+    let by_transaction = |id: &str| with(with(request("r2"), "out_trade_no", Value::Null), "transaction_id", id);
+    // The lookup of the order fails too.
+    shop.assert_refused(&by_transaction("t1"), "r1", UNKNOWN).await;
+    shop.respond(200, refund("r1", "PROCESSING"));
+    shop.assert_refused(&by_transaction("t1"), "r1", MADE).await;
+    let other_order = with(refund("r2", "PROCESSING"), "out_trade_no", "n2");
+    shop.respond(200, with(other_order, "transaction_id", "t2"));
+    shop.assert_sent(&by_transaction("t2")).await;
+}
+
+#[tokio::test]
 async fn only_an_accepted_notice_answers_a_refund() {
     let shop = Shop::with_paid_order().await;
     shop.attempt(ACCEPT).await;

@@ -92,7 +92,7 @@ async fn a_payment_that_was_refunded_after_its_delivery_is_held_when_it_is_redel
 }
 
 #[tokio::test]
-async fn an_outage_postpones_an_old_notice_for_ten_minutes() {
+async fn an_outage_postpones_an_old_notice_for_ten_minutes_and_then_holds_it() {
     let shop = Shop::new().await;
     shop.notify().await;
     shop.attempt(THROW).await;
@@ -100,16 +100,18 @@ async fn an_outage_postpones_an_old_notice_for_ten_minutes() {
     for (elapsed_ms, status, response, expected) in [
         (60_000, 500, system_error(), (1, 0)),
         (599_999, 500, system_error(), (1, 0)),
+        (1, 200, paid(), (2, 0)),
         (1, 500, system_error(), (2, 0)),
-        (1, 200, paid(), (3, 0)),
-        (1, 500, system_error(), (3, 0)),
-        (1, 200, json!({ "trade_state": "REFUND" }), (3, 1)),
+        (600_000, 500, system_error(), (2, 1)),
     ] {
         shop.database.pass(elapsed_ms);
         shop.respond(status, response);
         shop.attempt(THROW).await;
         assert_eq!(shop.calls_and_holds().await, expected);
     }
+    assert!(shop.wechat.retry_notice(&context(ENV), "payment/19/n1").await.unwrap());
+    shop.attempt(ACCEPT).await;
+    assert_eq!(shop.calls_and_holds().await, (3, 0));
 }
 
 #[tokio::test]
