@@ -169,6 +169,9 @@ test('a write with an idempotency key takes effect once for each user and reques
   assert.equal(new Set(ids).size, 1);
   await add(token, 'b');
   await add(await signIn('bob'), 'a');
+  const insert = { action: 'database.insertDocument', envName: dev.env, collectionName: notes.collectionName, data: ['{"text": "c"}'] };
+  const headers = { authorization: `Bearer ${dev.secretId}.${dev.secretKey}`, 'idempotency-key': 'k1' };
+  assert.match((await post(dev.http[0], '/admin', insert, headers)).message, /does not take the header/);
   assert.equal((await notes().count()).total, 3);
 });
 

@@ -71,6 +71,11 @@ pub(super) async fn answer(
     let action = params.action()?;
     trace.name_action(&action);
     trace.name_target(&params);
+    // A caller who sends the header relies on it when retrying.
+    if parts.headers.contains_key("idempotency-key") {
+        let message = "`/admin` does not take the header `Idempotency-Key`; to have a write applied once, send `session` and `sequence` to `Data/Execute`, or call a function on `/v1/functions`";
+        return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
+    }
     if action == ws_sign::ACTION {
         // A socket is not behind the gate, so what a role allows would not count there.
         if identity.access.operator().is_some() {
