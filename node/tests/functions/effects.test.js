@@ -195,3 +195,23 @@ test('a timer or promise that a module has started never runs what one user has 
     assert.deepEqual(await second('ann', 'bob'), ['bob', null, null], loop);
   }
 });
+
+test('a reply on a connection that is declared idle never runs as a later user', async (t) => {
+  for (const isShared of [false, true]) {
+    const call = await start(t, isShared, 1, `
+      const net = require('net');
+      const server = net.createServer((peer) => peer.on('data', () => peer.write('.'))).listen(0, '127.0.0.1').unref();
+      const listening = require('events').once(server, 'listening');
+      let socket;
+      exports.main = async (event, context) => {
+        context.callbackWaitsForEmptyEventLoop = false;
+        await listening;
+        socket ??= net.connect(server.address().port, '127.0.0.1');
+        const inCallback = await new Promise((resolve) => socket.once('data', () => resolve(process.env.WX_OPENID ?? null)).write('a'));
+        return [inCallback, process.env.WX_OPENID];
+      };`);
+    const seen = [];
+    for (const openid of ['ann', 'ann', 'bob']) seen.push((await call({ openid })).value);
+    assert.deepEqual(seen, [['ann', 'ann'], ['ann', 'ann'], [null, 'bob']]);
+  }
+});

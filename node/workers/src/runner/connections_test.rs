@@ -107,6 +107,8 @@ async fn an_idle_connection_holds_nothing_if_its_protocol_is_known_or_the_functi
     ];
     with_ann_then_bob(Setup::Redis, &known, check).await;
     let declared = ["context.callbackWaitsForEmptyEventLoop = false", "socket.unref(); connect().unref().write('a')"];
+    // The reply might still be one for Ann.
+    let check = async |work: &str, result: &str, _| assert_eq!(result, "undefined 2", "{work}");
     with_ann_then_bob(Setup::Held, &declared, check).await;
 }
 
@@ -205,7 +207,7 @@ async fn an_unknown_protocol_that_is_declared_idle_is_estimated() {
         if name == "left" {
             assert_eq!(lines.recv().await.unwrap(), "ann ann");
         } else {
-            assert_eq!(&completion.result[..], br#""bob 2""#);
+            assert_eq!(&completion.result[..], br#""undefined 2""#);
         }
     }
 }

@@ -179,7 +179,8 @@ function contextOf(connection) {
   const call = (isOneAtATime && state?.estimate.call) || (context.withoutUserOf ?? context);
   // The first call may have queued a message behind the handshake of a connection that its module has opened.
   if (call === outside && isOneAtATime && (latest.isFirst || state === undefined)) return context;
-  if (call === latest && !call.hasOverlapped && !(Number(state?.estimate.sharedUntil) > calls.uptimeMs())) return call;
+  const isShared = state !== undefined && (state.estimate.hasSeveralUsers || state.estimate.sharedUntil > calls.uptimeMs());
+  if (call === latest && !call.hasOverlapped && !isShared) return call;
   return calls.withoutUserOf(call.isOver === false ? call : latest);
 }
 

@@ -28,6 +28,8 @@ class Estimate {
   hasReplied = false;
   /** More than one call has used the connection. */
   isReused = false;
+  /** Their users differ. No count proves that a later reply is not for an earlier one. */
+  hasSeveralUsers = false;
   /** Nothing had arrived when a second call used it. */
   isWriteOnly = false;
   /** Since something last arrived, a message has had no reply for `REPLY_MS`. */
@@ -58,6 +60,7 @@ class Estimate {
     if (call === undefined || call === this.call) return;
     if (this.call && (this.unanswered > 0 || this.quietAt > now)) this.sharedUntil = Math.max(this.sharedUntil, this.until);
     this.isReused = this.call !== undefined;
+    this.hasSeveralUsers ||= this.isReused && this.call?.user !== call.user;
     this.isWriteOnly = this.isReused && this.awaitsReply && !this.hasReplied;
     Object.assign(this, { call, until: call.until, unanswered: 0, quietAt: 0, idleAt: 0 });
   }

@@ -37,6 +37,7 @@ const frames = load('./frames');
  * @property {number} id
  * @property {number} flags
  * @property {Scope} scope
+ * @property {string} user Equal for the calls of one user.
  * @property {number} until The end of its time limit.
  * @property {number} [untilMax] How far that can move because other functions compute.
  * @property {boolean} isOver It has been answered.
