@@ -4,7 +4,7 @@
 
 use serde_json::{Value, json};
 use yunbase_base::policy::compatibility;
-use yunbase_base::policy::names::COMPATIBILITY;
+use yunbase_base::policy::names::{COMPATIBILITY, TIMERS};
 use yunbase_cli::failure::CliError;
 use yunbase_cli::language::Text;
 use yunbase_cli::project_edit::{edit, set};
@@ -114,6 +114,9 @@ fn merge(
         add(&["httpPaths"], json!("relative"))?;
         add(&["preset"], json!("production"))?;
         add(&["policy", COMPATIBILITY], json!(compatibility::OF_NEW_PROJECTS))?;
+        if survey.has_timers {
+            add(&["policy", TIMERS], json!(false))?;
+        }
     }
     for (name, list) in &survey.lists {
         add(&["functions", name, "callers"], list.clone())?;

@@ -22,6 +22,7 @@ mod routes;
 mod rules;
 mod signs;
 mod sources;
+mod timers;
 mod unsupported;
 mod verdicts;
 mod web;
@@ -74,6 +75,8 @@ pub(crate) struct Survey {
     pub(crate) steps: Vec<Step>,
     /// Settings that the owner may choose.
     pub(crate) proposals: Vec<Proposal>,
+    /// Whether a function has a timer, which the vendor runs until the owner removes it there.
+    pub(crate) has_timers: bool,
     pub(crate) uses_openapi: bool,
     pub(crate) uses_payment: bool,
     pub(crate) uses_virtual_payment: bool,
@@ -123,6 +126,7 @@ pub(crate) fn run(
     web_code.report(tree, staged, &web::own_inits(&sources), findings);
     web::report(&sources, callers.called, project_file, &mut survey, findings);
     functions::find(tree, &sources, &mut survey, findings);
+    timers::find(layout, project_file, &mut survey);
     routes::report(&sources, &settings, findings);
     survey.files = files::Files::find(tree, &sources);
     orders::report(&sources, &mut survey, findings);

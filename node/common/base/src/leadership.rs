@@ -1,7 +1,7 @@
 //! Which Raft groups this node leads. Background jobs use it to run on one node per group without depending on the router.
 
 use crate::cluster::map::SharedMap;
-use crate::policy::names::TRIGGERS;
+use crate::policy::names::{TIMERS, TRIGGERS};
 use std::sync::Arc;
 
 use tokio::sync::watch;
@@ -24,6 +24,11 @@ pub trait Lead: Send + Sync + 'static {
     fn leads_group(&self, group: GroupId) -> bool;
     /// Whether this node has an up-to-date replica of the group of `env`.
     fn has_replica_of(&self, env: &str) -> bool;
+
+    /// Whether the timers of `env` skip their times, as while the app's old back end still runs them.
+    fn skips_timers(&self, _env: &str) -> bool {
+        false
+    }
 }
 
 /// A [`Lead`] that leaves out the environments whose policy has switched `triggers` off.
@@ -55,6 +60,10 @@ impl Lead for Unpaused {
 
     fn has_replica_of(&self, env: &str) -> bool {
         self.lead.has_replica_of(env)
+    }
+
+    fn skips_timers(&self, env: &str) -> bool {
+        !self.map.allows(env, TIMERS)
     }
 }
 

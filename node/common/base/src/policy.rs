@@ -134,6 +134,7 @@ settings! {
     UNSIGNED_URLS = "unsigned_file_urls", Switch, "true", "false";
     FILES_URL = "files_url", Url, NO_URL, NO_URL;
     TRIGGERS = "triggers", Switch, "true", "true";
+    TIMERS = "timers", Switch, "true", "true";
     OUTSIDE_CALLS = "outside_calls", Switch, "true", "true";
     TRACES = "traces", Switch, "true", "true";
     TRACE_PAYLOADS = "trace_payloads", Switch, "false", "false";

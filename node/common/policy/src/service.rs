@@ -10,7 +10,7 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, FIRST_LEVEL, LevelRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::policy::names::COMPATIBILITY;
+use yunbase_base::policy::names::{COMPATIBILITY, TIMERS};
 use yunbase_base::policy::{
     INVOKE_PREFIX, Kind, POLICIES, Policy, PolicyRecord, Preset, SETTINGS, callers, compatibility, kind_of,
 };
@@ -46,13 +46,20 @@ impl PolicyService {
 
     /// Refuses a project that needs a later release than the cluster has been finalized to.
     async fn check_compatibility(&self, request: &UpdatePolicyRequest) -> Result<(), Failure> {
-        for release in request.set.iter().filter(|one| one.name == COMPATIBILITY).map(|one| &one.value) {
+        for one in &request.set {
+            let (name, value) = (one.name.as_str(), one.value.as_str());
+            let release = match name {
+                COMPATIBILITY => value,
+                // Older nodes would run the timers.
+                TIMERS => "0.7",
+                _ => continue,
+            };
             let needed = compatibility::level_of(release).map_err(invalid)?;
             let kept = self.store.kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL).await?;
             let level = kept.map_or(FIRST_LEVEL, |kept| kept.record.level);
             if level < needed {
                 return Err(invalid(format!(
-                    "`compatibility` {release} needs feature level {needed}, but the cluster is at {level}; finalize the upgrade first"
+                    "`{name}` {value} needs feature level {needed}, but the cluster is at {level}; finalize the upgrade first"
                 )));
             }
         }

@@ -67,6 +67,8 @@ async function openShop(env, called, functions, files = {}) {
   const state = async (no) => (await json('db', 'find', 'orders')).find(({ _id }) => _id === no).state;
 
   return {
+    cli,
+    json,
     state,
     call: (name, event) => call(name, event, { token: buyer }),
 
@@ -83,6 +85,13 @@ async function openShop(env, called, functions, files = {}) {
       const again = await migrate();
       assert.deepEqual([again.changes, again.edits], [[], []]);
       await cli('deploy', project);
+    },
+
+    /** Takes the last step of the move. */
+    startTimers() {
+      const file = path.join(project, 'yunbase.json');
+      writeFileSync(file, readFileSync(file, 'utf8').replace('"timers": false', '"timers": true'));
+      return cli('deploy', project);
     },
 
     /** Deletes the functions' settings from the project, and returns what the deploy says. */
@@ -124,6 +133,20 @@ test('a separate callback and its helper are closed without an offer', async () 
   await assert.rejects(shop.call('grant', { outTradeNo: 'any' }), { status: 403 });
   await assert.rejects(shop.call('relay', { to: 'grant', text: '{"outTradeNo": "any"}' }), /callers/);
   await shop.forgeAndPay(['paid', 'grant']);
+});
+
+test('payments arrive during the move, and timers begin at its end without making up for their times', async () => {
+  const timer = { 'cloudfunctions/tick/config.json': '{"triggers": [{"name": "tick", "type": "timer", "config": "* * * * * * *"}]}' };
+  const shop = await openShop('timed', ['buy'], { buy: order('paid'), paid: CALLBACK, tick: 'await orders.add({ data: { due: event.Time } });' }, timer);
+  const times = async () => (await shop.json('db', 'find', 'orders')).flatMap(({ due }) => (due ? [Date.parse(due)] : []));
+  const deployedAt = Date.now();
+  await shop.forgeAndPay(['paid']);
+  await retry(async () => assert.ok(Date.now() > deployedAt + 3000));
+  assert.match((await shop.cli('doctor', '-o', 'json').catch((failure) => failure)).stdout, /timers_off/);
+  assert.deepEqual(await times(), []);
+  await shop.startTimers();
+  await retry(async () => assert.ok((await times()).length > 0));
+  assert.ok(Math.min(...await times()) > deployedAt);
 });
 
 test('a function that pays from a balance writes the notice once it is listed', async () => {

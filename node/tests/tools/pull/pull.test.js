@@ -152,7 +152,7 @@ test('settings go to yunbase.json and variables to the cluster, and later change
     aliases: [vendor.env],
     httpPaths: 'relative',
     preset: 'production',
-    policy: { compatibility: '0.6', invoke_default: "auth.loginType == 'WECHAT'", 'invoke.pay': 'true', 'invoke.sweep': 'false' },
+    policy: { compatibility: '0.6', timers: false, invoke_default: "auth.loginType == 'WECHAT'", 'invoke.pay': 'true', 'invoke.sweep': 'false' },
     files: { rules: 'ADMINONLY' },
     collections: {
       odd: { rules: 'ADMINONLY', indexes: [byOwner] },
@@ -169,7 +169,7 @@ test('settings go to yunbase.json and variables to the cluster, and later change
   assert.ok(!vendor.requests.some(({ action }) => action === 'DescribeSecurityRule'));
   assert.match(found.functions, /the project lacks gone/);
   assert.match(found['collection posts'], /file URLs of the vendor remain in 1 of the documents/);
-  assert.deepEqual(steps, ['appSecret', 'deploy', 'doctor']);
+  assert.deepEqual(steps, ['appSecret', 'timers', 'deploy', 'doctor']);
   assert.deepEqual(shop.json('rules', 'get', '_sys.files'), { mode: 'ADMINONLY' });
   for (const secret of ['hush-8f3k', vendor.secret]) assert.ok(!(printed + JSON.stringify(shop.contents())).includes(secret));
 

@@ -20,6 +20,7 @@ export function placeOfFix({ check, subject }: Finding): Target | undefined {
     case 'unsigned_file_urls':
     case 'no_user_quota':
     case 'triggers_paused':
+    case 'timers_off':
     case 'outside_calls_paused':
     case 'capacity_setting_off':
     case 'callers_missing':

@@ -36,7 +36,7 @@ export function groupOf(name: string): Group {
   if (name === 'unsigned_file_urls' || name === 'files_url') return 'files';
   if (name === 'auto_indexes') return 'database';
   if (name === 'shared_workers') return 'workers';
-  if (name === 'triggers' || name === 'outside_calls') return 'triggers';
+  if (name === 'triggers' || name === 'timers' || name === 'outside_calls') return 'triggers';
   if (name === 'traces' || name === 'trace_payloads') return 'traces';
   if (name.startsWith(CALLERS_PREFIX)) return 'callers';
   if (name.startsWith('invoke')) return 'invoke';

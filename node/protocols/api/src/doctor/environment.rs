@@ -49,12 +49,16 @@ pub(super) fn of_policy(env: &str, policy: &Policy) -> Vec<Issue> {
         Issue::new("triggers_paused", "timers, triggers, payment notices and TTL expiry are paused", fix)
             .about(names::TRIGGERS)
     });
+    let skipped = (!policy.allows(names::TIMERS)).then(|| {
+        let fix = "once the old environment's timers are removed, set `timers` to true in `policy` of yunbase.json, and deploy";
+        Issue::new("timers_off", "timers do not run, because `timers` is off", fix.to_owned()).about(names::TIMERS)
+    });
     let isolated = policy.awaits_outside_calls().then(|| {
         let problem = "`outside_calls` is off, so payments, refunds and messages fail";
         let fix = format!("unless this is a rehearsal, run `yunbase policy set outside_calls=true --env {env}`");
         Issue::new("outside_calls_paused", problem, fix).about(names::OUTSIDE_CALLS)
     });
-    issues.chain(paused).chain(isolated).collect()
+    issues.chain(paused).chain(skipped).chain(isolated).collect()
 }
 
 /// Reports the secret keys that a web page has sent, until they are revoked.

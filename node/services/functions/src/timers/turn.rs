@@ -64,6 +64,10 @@ impl Turn<'_> {
             return Ok(true);
         }
         let is_fresh = kept.record.taken.is_none();
+        // These times are not made up for later, because another system has run them.
+        if is_fresh && self.background.lead.skips_timers(self.env) {
+            return self.move_on(&kept, now_ms).await;
+        }
         // Judged before the wait, which must not make the timer miss its time.
         let on_time = now_ms - LATE.as_millis() as i64;
         let is_missed = due_ms < on_time;
