@@ -32,9 +32,6 @@ const YIELD_DIVISOR: u32 = 12;
 const STOP_TIME: Duration = Duration::from_secs(2);
 /// Each report makes every node reload its cluster map.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
-/// A full backup that is this late may follow a leap of the clock, which makes all backups look expired. Its prune waits
-/// as long again, so that the clock can be corrected.
-const LEAP: Duration = Duration::from_secs(3600);
 
 pub(super) struct Archiver {
     plan: Arc<Plan>,
@@ -199,14 +196,10 @@ impl Archiver {
             })
     }
 
-    /// Reports a backup that is dated in the future, and puts off the prune if the clock may have leapt forward.
+    /// Reports a backup that is dated in the future.
     async fn check_clock(&mut self) {
         let Some(archive) = &self.current else { return };
         let (now_ms, ahead_ms) = (now_ms(), archive.saved_until_ms());
-        let due_ms = archive.info().from_ms + i64::from(self.plan.schedule.every_s) * 1000;
-        if now_ms - due_ms > LEAP.as_millis() as i64 {
-            self.prune_at = Some(Instant::now() + LEAP);
-        }
         if is_later(ahead_ms, now_ms) {
             tracing::warn!(
                 env = self.state.env,
@@ -287,11 +280,7 @@ impl Archiver {
             return;
         }
         let Plan { cluster, schedule, .. } = &*self.plan;
-        let selection = Selection::Scheduled {
-            before_ms: now_ms() - i64::from(schedule.keep_s) * 1000,
-            cluster: &cluster.cluster_id(),
-            set_at_ms: schedule.set_at_ms,
-        };
+        let (before_ms, cluster_id) = (now_ms() - i64::from(schedule.keep_s) * 1000, cluster.cluster_id());
         let mut environments = vec![self.state.env.clone()];
         if self.state.env == CLUSTER {
             environments.extend(cluster.map.lifecycle().deleted.keys().cloned());
@@ -299,6 +288,11 @@ impl Archiver {
         self.prune_error.clear();
         self.prune_at = None;
         for env in environments {
+            // A deleted environment gets no later backups.
+            let keep_last =
+                if env == self.state.env { (schedule.keep_s / schedule.every_s.max(1)) as usize } else { 1 };
+            let selection =
+                Selection::Scheduled { before_ms, keep_last, cluster: &cluster_id, set_at_ms: schedule.set_at_ms };
             let problem = match prune(repository, &env, selection, false).await {
                 Ok(pruned) => pruned.warning,
                 Err(Error::Busy(_)) => {

@@ -36,6 +36,8 @@ pub enum Selection<'a> {
     Scheduled {
         /// Backups that contain a later moment stay.
         before_ms: i64,
+        /// A backup stays until the schedule has taken that many later ones. A leap of the clock does not change this count.
+        keep_last: usize,
         /// The cluster that has the schedule.
         cluster: &'a str,
         /// When the schedule was set.
@@ -62,12 +64,13 @@ impl Selection<'_> {
             Self::Expired { before_ms, keep_last } => {
                 is_expired(chain, later, before_ms) && Some(&chain.id) != furthest && later.len() >= keep_last.max(1)
             }
-            Self::Scheduled { before_ms, cluster, set_at_ms } => {
+            Self::Scheduled { before_ms, keep_last, cluster, set_at_ms } => {
                 let replaces = |next: &Chain| next.is_scheduled(set_at_ms) && next.shares_timeline(chain);
                 is_expired(chain, later, before_ms)
                     && chain.cluster() == cluster
                     && chain.is_scheduled(set_at_ms)
                     && later.iter().any(replaces)
+                    && later.iter().filter(|next| next.is_scheduled(set_at_ms)).count() >= keep_last
             }
             Self::One(_) => false,
         };
@@ -288,6 +291,14 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_leap_of_the_clock_expires_only_the_backup_that_was_due() {
+        let (_folder, chains) = chains(&[(10, 1, 2), (20, 2, 3), (30, 3, 4), (40, 9000, 9000)]).await;
+        let (cluster, oldest) = (&chains[0].cluster().to_owned(), chains[0].id.clone());
+        let selection = Selection::Scheduled { before_ms: 8997 * HOUR_MS, keep_last: 3, cluster, set_at_ms: 0 };
+        assert_eq!(selection.of(&Inventory { chains, ..Inventory::default() }), HashSet::from([oldest]));
+    }
+
+    #[tokio::test]
     async fn a_backup_dated_ahead_expires_with_its_successor_and_never_replaces_it() {
         let ahead_h = now_ms() / HOUR_MS + 9000;
         let (_folder, chains) = chains(&[(10, ahead_h, ahead_h), (20, 1, 2), (30, 3, 4)]).await;
@@ -297,7 +308,7 @@ mod tests {
             let before_ms = before_h * HOUR_MS;
             for selection in [
                 Selection::Expired { before_ms, keep_last: 1 },
-                Selection::Scheduled { before_ms, cluster, set_at_ms: 0 },
+                Selection::Scheduled { before_ms, keep_last: 1, cluster, set_at_ms: 0 },
             ] {
                 let expected = inventory.chains[..expected].iter();
                 let expected: HashSet<_> = expected.map(|chain| chain.id.clone()).collect();
