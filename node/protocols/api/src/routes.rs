@@ -46,6 +46,7 @@ impl GrpcServices {
     pub fn into_routes(self, others: axum::Router) -> anyhow::Result<axum::Router> {
         let data = Routes::new(self.data.bulk_server()).add_service(self.data.into_server());
         let routes = self.cluster.mount(data);
+        let purge = self.storage.purge_server(self.backups.cluster.clone());
         let services = self
             .backups
             .mount(routes)
@@ -55,7 +56,7 @@ impl GrpcServices {
             .add_service(self.auth.into_server())
             .add_service(self.operators.into_server())
             .add_service(self.audit.into_server())
-            .add_service(self.storage.purge_server())
+            .add_service(purge)
             .add_service(self.storage.into_server())
             .add_service(self.file_links.into_server())
             .add_service(self.workbooks.into_server())

@@ -143,6 +143,17 @@ impl LocalCluster {
         Ok(until_ms)
     }
 
+    /// The content of files that the scheduled backups reference and have not uploaded yet, in all environments.
+    pub async fn pending_bytes(&self) -> Result<u64, Failure> {
+        let mut bytes = 0;
+        if let Some(schedule) = self.schedule().await?.filter(|one| !one.paused) {
+            for env in schedule.covered(&self.map) {
+                bytes += self.state(&schedule, &env).await?.pending_bytes;
+            }
+        }
+        Ok(bytes)
+    }
+
     /// The state of `env`, unless it is that of another repository or of an earlier environment of that name.
     pub(super) async fn state(&self, schedule: &Schedule, env: &str) -> Result<State, Failure> {
         let created_ms = self.map.env_created_at_ms(env).unwrap_or(0);

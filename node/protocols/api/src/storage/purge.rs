@@ -1,8 +1,13 @@
 //! The gRPC service `FilePurge`: deletes deleted files permanently.
 
+use std::sync::Arc;
+
+use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
+use yunbase_backups::LocalCluster;
 use yunbase_base::audit::record::Act;
+use yunbase_base::call::{REASON, REASON_UNSAFE};
 use yunbase_base::roles::Action;
 use yunbase_base::system_store::Scope;
 use yunbase_files::{Files, Held};
@@ -15,12 +20,17 @@ use super::{StorageService, wire};
 #[derive(Clone)]
 pub(crate) struct PurgeService {
     files: Files,
+    backups: Arc<LocalCluster>,
     authenticator: Authenticator,
 }
 
 impl StorageService {
-    pub(crate) fn purge_server(&self) -> FilePurgeServer<PurgeService> {
-        FilePurgeServer::new(PurgeService { files: self.files.clone(), authenticator: self.authenticator.clone() })
+    pub(crate) fn purge_server(&self, backups: Arc<LocalCluster>) -> FilePurgeServer<PurgeService> {
+        FilePurgeServer::new(PurgeService {
+            files: self.files.clone(),
+            backups,
+            authenticator: self.authenticator.clone(),
+        })
     }
 }
 
@@ -34,7 +44,16 @@ impl FilePurge for PurgeService {
         let PurgeFilesRequest { env, path, dry_run } = request.into_inner();
         let request_id = origin.request_id.clone();
         let scope = Scope { env, request_id };
-        let Self { files, authenticator } = self.clone();
+        let Self { files, backups, authenticator } = self.clone();
+        // A purge frees the unused content of the whole cluster, also that of overwritten files.
+        let pending = backups.pending_bytes().await.map_err(|failure| refused(failure, &scope.request_id))?;
+        if pending > 0 && !dry_run {
+            let mut refusal = Status::failed_precondition(format!(
+                "nothing was purged, because backups have yet to upload {pending} bytes of files, which a purge could free; wait until `yunbase backup schedule show` has no `pending_bytes`, or remove the schedule"
+            ));
+            refusal.metadata_mut().insert(REASON, MetadataValue::from_static(REASON_UNSAFE));
+            return Err(refusal);
+        }
         // In a task, so that a caller that disconnects leaves no purge without its audit entry.
         let purge = tokio::spawn(async move {
             let mut purged = Held::default();
