@@ -22,7 +22,7 @@ use crate::links::{History, Links};
 use crate::merge::Merge;
 use crate::outcome::{ALL_FILES, Progress, Tally, collection_named, function_named};
 use crate::sort::{Sorted, Sorter};
-use crate::{Pull, local, variables};
+use crate::{Pull, STATE_FOLDER, local, variables};
 
 /// The folder of the files that the CLI keeps in an environment for itself.
 const OWN_FILES: &str = ".yunbase/";
@@ -36,6 +36,7 @@ impl Pull {
     /// Copies everything that can be copied. `origin` is where the app reaches the cluster. Fails if data is missing afterwards.
     pub async fn copy(&mut self, target: &Environment, origin: &str) -> Result<(), CliError> {
         let client = target.connect().await?;
+        self.require_ledgers(&client).await?;
         let mut is_whole = self.copy_variables(&client).await?;
         let mut inventory = Inventory::new(&self.folder).map_err(local)?;
         let (mut documents, exports) = self.export(&mut inventory).await?;
@@ -70,6 +71,21 @@ impl Pull {
             ));
         }
         Ok(())
+    }
+
+    /// Without the ledgers of an earlier pull, what was deleted here since, such as an erased user's data, would be copied again.
+    async fn require_ledgers(&self, client: &Client) -> Result<(), CliError> {
+        let Some(marker) = client.storage().stat(&marker_path(&self.vendor.env)).await? else {
+            return Ok(());
+        };
+        if self.overwrite || Ledger::exists(&self.folder, &files_identity(client, &marker.etag)).map_err(local)? {
+            return Ok(());
+        }
+        let message = format!(
+            "environment {} has data of an earlier pull, which {STATE_FOLDER} in this project does not record, so what was deleted here would return; use the project and the environment of that pull, or add --overwrite to take the vendor's data",
+            client.env()
+        );
+        Err(CliError::new(Exit::Unsafe, message))
     }
 
     /// Returns whether all were stored.
@@ -157,7 +173,9 @@ impl Pull {
         }
         // A restored copy of the environment has the same marker.
         let marker = storage_identity(client, &self.vendor.env).await?;
-        let identity = format!("files {} {marker}", client.env());
+        let identity = files_identity(client, &marker);
+        // It is opened at once, because the next pull refuses a marker that has no ledger.
+        let ledger = Ledger::open(&self.folder, &identity).map_err(local)?;
         self.pulled.are_files_listed = listed.is_some();
         let mut files = Files {
             vendor: &self.vendor,
@@ -171,7 +189,7 @@ impl Pull {
         };
         let tally = self.pulled.files.insert(Tally::default());
         let merge = Merge {
-            ledger: Ledger::open(&self.folder, &identity).map_err(local)?,
+            ledger,
             is_complete: listed.is_some(),
             overwrite: self.overwrite,
             progress: Progress::new("copying files", listed),
@@ -244,10 +262,18 @@ async fn has_file_rules(client: &Client) -> Result<bool, CliError> {
     }
 }
 
+fn marker_path(old_env: &str) -> String {
+    format!("{OWN_FILES}pull/{old_env}")
+}
+
+fn files_identity(client: &Client, marker: &str) -> String {
+    format!("files {} {marker}", client.env())
+}
+
 /// Identifies an environment's files by a marker among them. Another cluster, or a new environment of the same name, lacks
 /// the marker, so its files are not taken for deleted.
 async fn storage_identity(client: &Client, old_env: &str) -> Result<String, CliError> {
-    let (storage, path) = (client.storage(), format!("{OWN_FILES}pull/{old_env}"));
+    let (storage, path) = (client.storage(), marker_path(old_env));
     if let Some(marker) = storage.stat(&path).await? {
         return Ok(marker.etag);
     }

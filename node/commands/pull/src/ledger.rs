@@ -47,9 +47,13 @@ impl Entry {
     }
 }
 
+fn file_name(identity: &str) -> String {
+    hex::encode(Version::of(identity.as_bytes()).0)
+}
+
 /// Folds the journal of `identity` into its sorted file, up to the first invalid value. Returns that file and an empty journal.
 pub(crate) fn fold(folder: &Path, identity: &str, is_valid: fn(&[u8]) -> bool) -> io::Result<(File, BufWriter<File>)> {
-    let name = hex::encode(Version::of(identity.as_bytes()).0);
+    let name = file_name(identity);
     let (path, journal) = (folder.join(&name), folder.join(name + ".journal"));
     let mut sorter = Sorter::new(folder)?;
     for source in [&path, &journal] {
@@ -95,6 +99,11 @@ impl Ledger {
     pub(crate) fn open(folder: &Path, identity: &str) -> io::Result<Self> {
         let (sorted, journal) = fold(folder, identity, |value| Entry::decode(value).is_some())?;
         Ok(Self { entries: Sorted::of_file(sorted)?, journal })
+    }
+
+    /// Whether the ledger of `identity` was ever opened in `folder`.
+    pub(crate) fn exists(folder: &Path, identity: &str) -> io::Result<bool> {
+        folder.join(file_name(identity)).try_exists()
     }
 
     /// The smallest key that has not been taken.

@@ -3,6 +3,7 @@
 
 const assert = require('node:assert/strict');
 const { once } = require('node:events');
+const { rmSync } = require('node:fs');
 const net = require('node:net');
 const path = require('node:path');
 const test = require('node:test');
@@ -360,6 +361,18 @@ test('a dropped collection and another environment are copied again in full', as
   shop.useNewEnvironment();
   await shop.pull();
   assert.deepEqual([shop.documents('a'), shop.files()], [{ d: { _id: 'd' } }, { f: 'f' }]);
+});
+
+test('without the record of an earlier pull, what was deleted here returns only with --overwrite', async (t) => {
+  const shop = await Shop.open(t);
+  shop.vendor.collections.a = { documents: [{ _id: 'd' }] };
+  await shop.pull();
+  shop.run(['db', 'delete', 'a', '{"_id": "d"}']);
+  rmSync(path.join(shop.project, '.yunbase/pull-1'), { recursive: true });
+  assert.match((await shop.pull({ status: 6 })).printed, /has data of an earlier pull/);
+  assert.deepEqual(shop.documents('a'), {});
+  await shop.pull({ flags: ['--overwrite'] });
+  assert.deepEqual(shop.documents('a'), { d: { _id: 'd' } });
 });
 
 test('wrong credentials are refused before anything is written', async (t) => {
