@@ -220,6 +220,6 @@ test('a function keeps its rotated secret, in place and in a copy, and a deleted
   for (const env of ['with-secrets', 'prod']) {
     await site.cli('backup', 'restore', ...own, '--at', at, '--as', env, '--yes');
     assert.deepEqual([await secretsOf('living', env), await secretsOf('deleted', env)], ['rotated,', 'rotated,'], env);
-    assert.equal((await site.rows('fn', 'list', '--env', env)).find(({ name }) => name === 'deleted').callers, '@wechat', env);
+    assert.equal((await site.rows('fn', 'list', '--env', env)).find((row) => row.function === 'deleted').callers, '@wechat', env);
   }
 });

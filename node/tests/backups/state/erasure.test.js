@@ -36,7 +36,7 @@ async function assertErased(name = env) {
   const state = await stateOf(shop, name);
   for (const collection of ['orders', 'messages', 'invoices']) state[collection] = await read(shop, collection, name);
   const remaining = Object.keys(state).filter((collection) => state[collection].some(isHers));
-  assert.deepEqual(remaining, ['_sys.erasures', '_sys.audit', '_sys.pay_orders', '_sys.pay_notices', '_sys.pay_refunds']);
+  assert.deepEqual(remaining, ['_sys.erasures', '_sys.audit', '_sys.pay_orders', '_sys.pay_notices']);
   assert.doesNotMatch(JSON.stringify(state), /mei@|13800000001|of mei|union-mei/);
   assert.deepEqual(state.orders.map(({ _openid }) => _openid), [other.openid, other.openid]);
   assert.deepEqual(state.invoices.map(({ _openid, fen }) => [_openid, fen]), [[`erased:${state['_sys.erasures'].find(isHers)._id}`, 100], [other.openid, 200]]);
