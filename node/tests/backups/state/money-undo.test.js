@@ -180,17 +180,17 @@ test('a notice is held for inspection if the restored moment lies between its wr
 
 test('a callback that was cut off is listed in no copy, and is delivered again once its write is undone', async () => {
   const [fen, node] = [await wallet(), site.nodes[0]];
-  const isListed = async (env) => (await site.attempt(['doctor', '--env', env, '-o', 'json'])).stdout.includes('calls_cut_off');
+  const listedIn = async () => JSON.parse((await site.attempt(['doctor', '-o', 'json'])).stdout).filter(({ check }) => check === 'calls_cut_off').map((one) => one.env);
   await (await book('parked-killed'))(() => until(async () => await stateOf('parked-killed') === 'paid'));
   await node.server.kill();
   await site.restart(node);
   await retry(async () => assert.match((await notices())[0].last_error, /interrupted after it had an effect/));
   await restore(await backUp(), '--as', 'copy');
-  assert.deepEqual([await isListed('prod'), await isListed('copy')], [true, false]);
+  assert.deepEqual(await listedIn(), ['prod']);
 
   assert.equal((await site.value(...await undoOf('bookings'))).held_notices, 1);
   assert.match((await notices())[0].last_error, /an undo has taken back what its function wrote/);
-  assert.equal(await isListed('prod'), false);
+  assert.deepEqual(await listedIn(), []);
   await site.cli('db', 'insert', 'goods', '{"_id": "parked-killed"}');
   await deliverUndone();
   assert.deepEqual([await stateOf('parked-killed'), await wallet()], ['paid', fen + FEN]);
