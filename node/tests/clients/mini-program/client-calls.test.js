@@ -50,7 +50,9 @@ test('calls may follow init at once, share one sign-in, and stay within 10 concu
   assert.equal((await db.collection(name).count()).total, 30);
   assert.equal(wx.phone.logins, 1);
   assert.ok(wx.phone.concurrentMax > 1 && wx.phone.concurrentMax <= 10);
-  assert.deepEqual([...new Set(wx.phone.requests.map(({ method }) => method))], ['POST']);
+  // While a request is slow, the client also probes the node.
+  const requests = wx.phone.requests.filter(({ url }) => !url.endsWith('/healthz'));
+  assert.deepEqual([...new Set(requests.map(({ method }) => method))], ['POST']);
   assert.deepEqual(warnings, []);
 });
 
