@@ -387,7 +387,8 @@ test('a rollback or a restore does not open a callback to the users of its succe
 
 test("the advice about a callback's helper is to keep it closed", async () => {
   await deployListed('topUp', ECHO, ['billed']);
-  assert.equal((await call('topUp', ann)).status, 403);
+  // Doctor lists only the most frequent refusals.
+  for (let time = 0; time < 5; time++) assert.equal((await call('topUp', ann)).status, 403);
   const { spans } = (await post('/yunbase.v1.Traces/ListFailedRequests', KEY, { env: 'prod', limit: 10 })).body;
   assert.deepEqual([...new Set(spans.filter(({ subject }) => subject === 'topUp').map(({ fix }) => fix))], ['keep_closed']);
   const { notes } = await doctor();
