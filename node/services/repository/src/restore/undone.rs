@@ -255,9 +255,18 @@ impl Restore {
         );
         let later = self.of_later_orders(&ids).await?;
         let mut notes = Vec::from_iter(full_note(NOTE, &text, ids));
+        let expired = self.expired_numbers().await?;
+        // No notice could be held, so timers would go on without these payments. A copy starts with its timers stopped.
+        let is_in_place = !self.plan.creates_environment && self.chain.env == *target;
+        if let Some(first) = expired.first().filter(|_| is_in_place) {
+            return Err(Error::Unsafe(format!(
+                "the restore is refused, because it would lose payments or refunds whose notices have expired after seven days ({}, such as `{first}`); restore a copy with `--as NEW`, and take the documents from it, or enter the payments from the merchant's bill before it replaces `{target}`",
+                expired.len()
+            )));
+        }
         let text =
             "notices expire after seven days, so enter these later payments and refunds from the merchant's bill";
-        notes.extend(full_note("expired_payments", text, self.expired_numbers().await?));
+        notes.extend(full_note("expired_payments", text, expired));
         notes.extend(Box::pin(self.later_payments(later)).await?);
         Ok(notes)
     }
