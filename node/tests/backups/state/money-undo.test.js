@@ -3,6 +3,7 @@
 
 const assert = require('node:assert/strict');
 const { test } = require('node:test');
+const { succeed } = require('../../lib/programs');
 const { retry, until } = require('../../lib/wait');
 const { FEN, moneyShop } = require('./money-shop');
 const { PRELUDE } = require('./shop');
@@ -194,4 +195,17 @@ test('a callback that was cut off is listed in no copy, and is delivered again o
   await site.cli('db', 'insert', 'goods', '{"_id": "parked-killed"}');
   await deliverUndone();
   assert.deepEqual([await stateOf('parked-killed'), await wallet()], ['paid', fen + FEN]);
+});
+
+test('a restore in place is refused once the notice of a later payment has expired', async () => {
+  const [at, node] = [await backUp(), site.nodes[0]];
+  await notify(await order('expired'));
+  await delivered();
+  const library = (await succeed('faketime', ['-m', '-f', '+0', 'printenv', 'LD_PRELOAD'])).trim();
+  const later = { LD_PRELOAD: library, FAKETIME: '+8d', DONT_FAKE_MONOTONIC: '1' };
+  await node.server.kill();
+  await site.restart(node, later);
+  Object.assign(site.variables, later);
+  await retry(() => site.refuses(['backup', 'restore', '--at', at, '--dry-run'], 6, /notices have expired .*\(1, such as `expired`\); restore a copy/));
+  await restore(at, '--as', 'earlier');
 });
