@@ -67,7 +67,6 @@ async function openShop(env, called, functions, files = {}) {
   const state = async (no) => (await json('db', 'find', 'orders')).find(({ _id }) => _id === no).state;
 
   return {
-    cli,
     json,
     state,
     call: (name, event) => call(name, event, { token: buyer }),
@@ -142,7 +141,7 @@ test('payments arrive during the move, and timers begin at its end without makin
   const deployedAt = Date.now();
   await shop.forgeAndPay(['paid']);
   await retry(async () => assert.ok(Date.now() > deployedAt + 3000));
-  assert.match((await shop.cli('doctor', '-o', 'json').catch((failure) => failure)).stdout, /timers_off/);
+  assert.match((await cliAside('doctor', '--all', '-o', 'json').catch((failure) => failure)).stdout, /timers_off/);
   assert.deepEqual(await times(), []);
   await shop.startTimers();
   await retry(async () => assert.ok((await times()).length > 0));
