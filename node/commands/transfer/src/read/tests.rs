@@ -135,7 +135,7 @@ fn short_text_that_would_be_misread_needs_its_encoding() {
 fn korean_is_never_read_as_chinese() {
     for word in ["서울", "부산", "김민수", "사과", "커피", "배", "고기", "대구", "감자", "우유"] {
         let bytes = EUC_KR.encode(&format!("id,note\r\n1,{word}\r\n")).0.into_owned();
-        let refusal = inspect(Input::stream(std::io::Cursor::new(bytes.clone())), &Options::default()).err();
+        let refusal = inspect(Input::stream(Cursor::new(bytes.clone())), &Options::default()).err();
         assert!(refusal.is_some_and(|refusal| refusal.message.contains("--encoding")), "{word}");
         assert_eq!(import(&bytes, "--encoding euc-kr").documents(), [doc! {"id": "1", "note": word}]);
     }
