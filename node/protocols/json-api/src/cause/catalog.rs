@@ -37,7 +37,7 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("history_collection_missing", "collection `{collection}` does not exist; if it was dropped, `yunbase db collection restore` brings it back with its history"),
     // Policies.
     ("callers_required", "`{function}` cannot lose its `callers`, because a push route or an order of the last 90 days names it; change the list instead"),
-    ("compatibility_level", "`compatibility` {release} needs feature level {needed}, but the cluster is at {level}; finalize the upgrade first"),
+    ("compatibility_level", "`{name}` {value} needs feature level {needed}, but the cluster is at {level}; finalize the upgrade first"),
     // Operators.
     ("query_operator_unknown", "unknown query operator '{operator}' in field '{field}'; check its spelling and position"),
     ("top_level_operator_unknown", "unknown query operator '{operator}' at the top level; check its spelling and position"),
