@@ -10,6 +10,8 @@ const { PASSPHRASE, destroy } = require('../../backups/state/recovery-page');
 /** @typedef {{id: string, number: string, isHeld: boolean, reason: string}} Notice */
 
 const POLL = { intervalMs: 200, timeoutMs: 150_000 };
+/** A node does not look up a younger order. The timer of this shop, unlike a real one, takes an order for overdue at once. */
+const FIRST_LOOKUP_MS = 15_000;
 const MAY_LACK_ORDER = /enter it again/;
 
 /** The cart that an order's number names. @param {string} number */
@@ -61,7 +63,7 @@ class Owner {
     return this.run('backup', 'restore', '--at', this.#backupAt, ...words, '--yes');
   }
 
-  /** Loses all servers, and brings one back from the last backup. */
+  /** Loses all servers, and brings one back from the last backup, no sooner than a shop would cancel an order of that backup. */
   async recover() {
     const [{ site }, file] = [this, path.join(scratch, `${this.site.port}.recovery`)];
     await this.run('recovery', 'save', file, '--config', site.nodes[0].config);
@@ -69,6 +71,7 @@ class Owner {
     site.nodes.length = 1;
     site.variables.YUNBASE_TARGET = site.url;
     await this.run('recovery', 'restore', file, '--yes');
+    await until(() => Date.now() > Date.parse(this.#backupAt) + FIRST_LOOKUP_MS, POLL);
     await site.restart(site.nodes[0]);
   }
 
