@@ -2,6 +2,8 @@
 // An undo, a crash or a restore amid a callback neither loses nor repeats a payment or a refund. The tests run in order on one shop.
 
 const assert = require('node:assert/strict');
+const fs = require('node:fs');
+const path = require('node:path');
 const { test } = require('node:test');
 const { succeed } = require('../../lib/programs');
 const { retry, until } = require('../../lib/wait');
@@ -204,6 +206,8 @@ test('a restore in place is refused once the notice of a later payment has expir
   const library = (await succeed('faketime', ['-m', '-f', '+0', 'printenv', 'LD_PRELOAD'])).trim();
   const later = { LD_PRELOAD: library, FAKETIME: '+8d', DONT_FAKE_MONOTONIC: '1' };
   await node.server.kill();
+  // Without this file, the node trusts its clock and does not delay expiry.
+  fs.rmSync(path.join(node.data, 'retention-clock'));
   await site.restart(node, later);
   Object.assign(site.variables, later);
   await retry(() => site.refuses(['backup', 'restore', '--at', at, '--dry-run'], 6, /notices have expired .*\(1, such as `expired`\); restore a copy/));
