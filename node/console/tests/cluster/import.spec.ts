@@ -223,7 +223,7 @@ test('repeating an interrupted import stores no row twice', async ({ page }, inf
   await start();
   await expect.poll(() => isStored).toBe(true);
   page.on('dialog', (question) => question.accept());
-  await page.goto('about:blank');
+  await page.goto(`${cluster?.http[0]}/healthz`);
   await page.unrouteAll({ behavior: 'ignoreErrors' });
   await start();
   await expect(page.getByText('Imported 0, skipped 2, 0 with errors.')).toBeVisible();
