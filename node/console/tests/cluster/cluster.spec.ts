@@ -48,7 +48,7 @@ const open = async (page: Page, path = `${env}/cluster`) => {
   await expect(page.getByRole('heading', { level: 1 })).toBeVisible();
 };
 
-test('nodes, groups and events are there, and the leadership moves', async ({ page }) => {
+test('nodes, groups and events are there, and the leadership moves', async ({ page, allowed }) => {
   const call = await apiOf();
   const { nodes, groups } = await call('Cluster/Status', {});
   const group = groups.find(({ id, leader }) => id > 0 && leader > 0);
@@ -63,8 +63,12 @@ test('nodes, groups and events are there, and the leadership moves', async ({ pa
   const cells = page.getByRole('row', { name: new RegExp(`^${group.id} `) }).getByRole('cell');
   await page.getByRole('button', { name: `Transfer leadership of group ${group.id}`, exact: true }).click();
   await expect(page.getByRole('dialog')).toContainText('Safe: this replica is up to date.');
-  await page.getByRole('button', { name: `Transfer to node ${heir}` }).click();
-  await expect(page.getByRole('dialog')).toHaveCount(0);
+  // The balancer of a new cluster may move the leadership at the same moment, and the request is then refused.
+  allowed.push(/400.*TransferLeader/);
+  await expect(async () => {
+    await page.getByRole('button', { name: `Transfer to node ${heir}` }).click();
+    await expect(page.getByRole('dialog')).toHaveCount(0);
+  }).toPass();
   await expect(cells.nth(nodes.findIndex(({ id }) => id === heir))).toContainText('Leader');
   await expect(page.getByText(`Node ${heir} became leader of group ${group.id} (term`).first()).toBeVisible();
 });

@@ -17,7 +17,10 @@ async function addCollection(call: Call, documents: BsonDocument[]): Promise<str
 const count = async (call: Call, collection: string, filter: BsonDocument) =>
   (await call('Data/Execute', { env, count: { collection, filter } })).counted?.count;
 
-test('each selected document is updated once, also when the update changes the filtered field', async ({ page }) => {
+test('each selected document is updated once, also when the update changes the filtered field', async ({
+  page,
+  allowed,
+}) => {
   const call = await apiOf();
   const collection = await addCollection(call, [{ _id: 'a', stock: 0 }]);
   await call('Data/Execute', { env, createIndex: { collection, name: 'stock', fields: [{ path: 'stock' }] } });
@@ -33,6 +36,7 @@ test('each selected document is updated once, also when the update changes the f
   await replaceText(dialog.getByRole('textbox'), '{ $inc: { stock: 1 }, sold: true }');
   await expect(apply).toHaveAttribute('aria-disabled', 'true');
   // A document of the last part cannot take the update.
+  allowed.push(/Bulk\/CheckWrite/);
   const last = { collection, filter: { stock: 1 }, sort: { _id: -1 } };
   await call('Data/Execute', { env, update: { ...last, update: { $set: { note: '12.5' } } } });
   await replaceText(dialog.getByRole('textbox'), '{ $inc: { stock: 1, note: 1 } }');
