@@ -17,10 +17,7 @@ async function addCollection(call: Call, documents: BsonDocument[]): Promise<str
 const count = async (call: Call, collection: string, filter: BsonDocument) =>
   (await call('Data/Execute', { env, count: { collection, filter } })).counted?.count;
 
-test('each selected document is updated once, also when the update changes the filtered field', async ({
-  page,
-  allowed,
-}) => {
+test('each selected document is updated once, also when the update changes the filtered field', async ({ page, allowed }) => {
   const call = await apiOf();
   const collection = await addCollection(call, [{ _id: 'a', stock: 0 }]);
   await call('Data/Execute', { env, createIndex: { collection, name: 'stock', fields: [{ path: 'stock' }] } });
