@@ -68,7 +68,7 @@ pub const TABLE: &[State] = &[
     row("_sys.pay_orders", Environment, Yes, Merge, Carry, Retain(|who| who.by_owner("payer"), "payments and refunds are matched with it, for 90 days")),
     row("_sys.pay_notices", Environment, Yes, Merge, Carry, Content(|who| who.messages())),
     row("_sys.pay_lookups", Environment, Yes, Merge, Carry, Unrelated),
-    row("_sys.pay_refunds", Environment, Yes, Merge, Carry, Expires("400 days")),
+    row("_sys.pay_refunds", Environment, Yes, Merge, Carry, Unrelated),
     row("_sys.notice_receivers", Environment, Yes, Merge, Carry, Unrelated),
     row("_sys.pay_refusals", Environment, Yes, Merge, Carry, Unrelated),
 
