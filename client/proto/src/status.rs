@@ -83,8 +83,7 @@ pub fn error_details(status: &Status) -> Option<ErrorDetails<'_>> {
     })
 }
 
-/// The state of a cluster. `StatusResponse` cannot gain a field, so its `sentence` has the form `STATE: DETAILS`. The name of the
-/// state is part of the protocol; the details are only for people.
+/// The state of a cluster.
 #[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Health {
@@ -97,7 +96,8 @@ pub enum Health {
 }
 
 impl Health {
-    fn name(self) -> &'static str {
+    /// Its name in `ClusterCondition`.
+    pub fn name(self) -> &'static str {
         match self {
             Self::Healthy => "healthy",
             Self::Repairing => "repairing",
@@ -106,11 +106,6 @@ impl Health {
             Self::Electing => "electing",
             Self::Unavailable => "unavailable",
         }
-    }
-
-    /// Whether `sentence` reports this state.
-    pub fn is_reported_by(self, sentence: &str) -> bool {
-        sentence.split(':').next() == Some(self.name())
     }
 }
 
@@ -122,7 +117,10 @@ impl std::fmt::Display for Health {
 
 /// Whether anything in the cluster needs attention: a node is down, a group has no leader, or files lack copies.
 pub fn is_degraded(status: &crate::proto::StatusResponse) -> bool {
-    !Health::Healthy.is_reported_by(&status.sentence)
+    match &status.condition {
+        Some(condition) => condition.state != Health::Healthy.name(),
+        None => !crate::level5::is_healthy(&status.sentence),
+    }
 }
 
 #[cfg(test)]

@@ -25,9 +25,6 @@ pub(crate) use machine::Machine;
 
 /// Begins the name of every [`Lack`]. In a node's status it tells them from the protections.
 pub const CHECK_PREFIX: &str = "host_";
-/// Begins the warning of a deploy to a cluster in which no node can run functions. It is part of the protocol: the CLI looks for
-/// it, because the response cannot gain a field.
-pub const NO_NODE_RUNS: &str = "no node can run functions";
 
 /// A program that takes longer to start is taken to work: the machine is only busy.
 const START_MAX: Duration = Duration::from_secs(10);

@@ -148,7 +148,7 @@ impl Functions for Service {
             functions.push(store.add(function, digest, "me"));
         }
         store.deployed = request.functions;
-        let reply = proto::DeployFunctionsResponse { functions, warnings: Vec::new() };
+        let reply = proto::DeployFunctionsResponse { functions, warnings: Vec::new(), no_node_runs: Some(false) };
         answered(fault, reply)
     }
 

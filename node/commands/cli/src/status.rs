@@ -110,6 +110,7 @@ fn to_json(status: &StatusResponse, jobs: &Jobs, space: &Space) -> serde_json::V
         .collect();
     serde_json::json!({
         "cluster_id": status.cluster_id, "healthy": status.healthy, "sentence": status.sentence,
+        "state": status.condition.as_ref().map(|condition| &condition.state),
         "nodes": nodes, "groups": groups,
     })
 }

@@ -3,8 +3,9 @@
 use serde_json::Value;
 use yunbase_cli::language::Language;
 use yunbase_cli::output::{Format, OutputArgs, Printed};
-use yunbase_workers::host::NO_NODE_RUNS;
 
+/// The `warning` of each function's row while every call would fail.
+pub(crate) const NO_NODE_RUNS: &str = "no node can run functions";
 /// The columns whose values are fixed words, and not names from the project.
 const WORD_COLUMNS: [&str; 3] = ["kind", "change", "warning"];
 

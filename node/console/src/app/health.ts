@@ -1,22 +1,18 @@
 import { useTranslation } from 'react-i18next';
 import { useCall } from '@/api/hooks';
-import type { StatusResponse } from '@/api/types';
+import type { ClusterCondition, StatusResponse } from '@/api/types';
 
 const EVERY_MS = 5_000;
 /** A node that takes longer is as good as gone. */
 const PATIENCE_MS = 6_000;
 
-/** The disk problem of a node that is below its reserve. */
-export const DISK_FULL = 'data_dir: the disk is full';
+const FAULTS = ['disk', 'peers', 'clock', 'runtime', 'network'] as const;
 
-export type Fault = 'disk' | 'peers' | 'clock' | 'runtime' | 'network';
-
-/** The faults that the status names. */
-export const faultsOf = (sentence: string): { node: number; fault: Fault }[] =>
-  [...sentence.matchAll(/node (\d+) is unfit \((disk|peers|clock|runtime|network)\)/g)].map(([, node, fault]) => ({
-    node: Number(node),
-    fault: fault as Fault,
-  }));
+/** The faults of the nodes, without those that only a later release knows. */
+export const faultsOf = (condition: ClusterCondition | undefined) =>
+  (condition?.faults ?? []).flatMap(({ node, fault: name }) =>
+    FAULTS.filter((fault) => fault === name).map((fault) => ({ node, fault })),
+  );
 
 export interface Health {
   tone: 'ok' | 'warn' | 'danger' | 'plain';
@@ -34,9 +30,8 @@ export function useHealth(): Health {
   const count = status.nodes.length;
   const up = status.nodes.filter((node) => node.reachable).length;
   if (!status.healthy) return { tone: 'danger', sentence: t('health.broken', { up, count }), status };
-  const isFull = status.nodes.some((node) => node.chunks?.problems.includes(DISK_FULL));
-  if (isFull) return { tone: 'danger', sentence: t('health.diskFull'), status };
-  const [unfit] = faultsOf(status.sentence);
+  if (status.condition?.fullNodes.length) return { tone: 'danger', sentence: t('health.diskFull'), status };
+  const [unfit] = faultsOf(status.condition);
   if (unfit) return { tone: 'warn', sentence: t('health.unfit', { node: unfit.node }), status };
   const lost = status.nodes.some((node) => node.chunks?.lostChunks || node.chunks?.problems.length);
   if (lost) return { tone: 'warn', sentence: t('health.files'), status };

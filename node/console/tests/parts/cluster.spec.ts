@@ -34,7 +34,10 @@ test('the leadership moves where somebody wants it', async ({ page }) => {
 
 test('an unfit node is named with its fault', async ({ page }) => {
   await fake(page, {
-    'Cluster/Status': () => ({ ...status({}), sentence: 'degraded: node 2 is unfit (clock): its clock is 45 s ahead' }),
+    'Cluster/Status': () => ({
+      ...status({}),
+      condition: { state: 'degraded', faults: [{ node: 2, fault: 'clock' }], fullNodes: [] },
+    }),
     'Insight/Events': () => ({ events: [] }),
   });
   await asOperator(page);

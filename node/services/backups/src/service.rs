@@ -16,7 +16,7 @@ use yunbase_base::system_store::{Changes, or_empty};
 use yunbase_protocol::proto::backup_data_server::BackupDataServer;
 use yunbase_protocol::proto::backups_server::{Backups, BackupsServer};
 use yunbase_protocol::proto::{self, BackupSchedule, StartRestoreRequest};
-use yunbase_repository::{CLUSTER, Error, PAUSED, Repository, list};
+use yunbase_repository::{CLUSTER, Error, Repository, list};
 use yunbase_server_proto::restore_data_server::RestoreDataServer;
 use yunbase_server_proto::restores_server::RestoresServer;
 use yunbase_server_proto::{RunRestoreRequest, StoredBackups, TransferSettings};
@@ -118,7 +118,7 @@ impl Backups for BackupService {
         for env in schedule.covered(&self.cluster.map) {
             let state = self.cluster.state(&schedule, &env).await.map_err(failed)?;
             let error = if schedule.paused {
-                PAUSED.to_owned()
+                "the schedule is paused".to_owned()
             } else if folder.is_lost {
                 folder::lost(&schedule)
             } else {
@@ -127,6 +127,7 @@ impl Backups for BackupService {
             let until_ms = state.until_ms;
             states.push(proto::BackupState { env, until_ms, error });
         }
+        let paused = Some(schedule.paused);
         let schedule = Some(BackupSchedule {
             repository: schedule.repository,
             environments: schedule.environments,
@@ -134,7 +135,7 @@ impl Backups for BackupService {
             keep_s: schedule.keep_s,
             continuous: schedule.continuous,
         });
-        Ok(Response::new(proto::GetBackupScheduleResponse { schedule, states }))
+        Ok(Response::new(proto::GetBackupScheduleResponse { schedule, states, paused }))
     }
 
     async fn set_backup_schedule(

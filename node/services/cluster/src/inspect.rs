@@ -7,20 +7,18 @@ use tokio::time::{Instant, sleep};
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_base::fitness::{Fault, Fitness, Verdicts};
 use yunbase_net::peer_proto::{AttacksReport, ChunksReport, FunctionsReport, InspectResponse, Replica};
+use yunbase_protocol::level5;
 use yunbase_protocol::proto::{
-    AttacksStatus, ChunksStatus, FunctionsStatus, GroupStatus, NodeStatus, ProtectionStatus, ReplicaStatus,
-    StatusResponse, SucceededAttack,
+    AttacksStatus, ChunksStatus, ClusterCondition, FunctionsStatus, GroupStatus, NodeFault, NodeStatus,
+    ProtectionStatus, ReplicaStatus, StatusResponse, SucceededAttack,
 };
-use yunbase_protocol::status::Health::{Damaged, Degraded, Electing, Healthy, Repairing, Unavailable};
+use yunbase_protocol::status::Health::{self, Damaged, Degraded, Electing, Healthy, Repairing, Unavailable};
 
 use super::files_left::files_left;
 
 /// How long a status request waits for an election to end.
 const ELECTION_WAIT: Duration = Duration::from_secs(2);
 const ELECTION_POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// The disk problem of a node that is below its reserve. It is part of the protocol; see `ChunksStatus`.
-pub(crate) const DISK_FULL: &str = "data_dir: the disk is full";
 
 /// Provides this node's own state.
 pub trait Inspect: Send + Sync + 'static {
@@ -80,7 +78,13 @@ where
     }
 }
 
-/// Adds the faults of the nodes to the sentence. The form `node N is unfit (FAULT)` is part of the protocol; see `StatusResponse`.
+/// Sets the state, and the sentence that begins with it.
+pub(crate) fn set_state(status: &mut StatusResponse, state: Health, details: &str) {
+    status.sentence = format!("{state}: {details}");
+    status.condition.get_or_insert_default().state = state.to_string();
+}
+
+/// Adds the faults of the nodes.
 fn with_faults(mut status: StatusResponse, verdicts: &Verdicts) -> StatusResponse {
     let faults = verdicts.nodes.iter().flat_map(|(node, one)| {
         one.faults.iter().map(move |(fault, detail)| format!("node {node} is unfit ({}): {detail}", fault.as_str()))
@@ -93,13 +97,20 @@ fn with_faults(mut status: StatusResponse, verdicts: &Verdicts) -> StatusRespons
     let stalled = status.groups.iter().filter(|group| has_quorum(group) && !has_quorum_of(group, syncs));
     let stalled: Vec<String> = stalled.map(|group| group.id.to_string()).collect();
     status.healthy &= stalled.is_empty();
-    status.sentence = if !stalled.is_empty() {
-        format!("{Unavailable}: too few nodes can store writes in {}; {faults}", named("group", &stalled))
-    } else if [Healthy, Repairing].iter().any(|state| state.is_reported_by(&status.sentence)) {
-        format!("{Degraded}: {faults}")
+    let condition = status.condition.get_or_insert_default();
+    for (node, one) in &verdicts.nodes {
+        let own = one.faults.keys().map(|fault| NodeFault { node: *node, fault: fault.as_str().to_owned() });
+        condition.faults.extend(own);
+    }
+    let is_mild = [Healthy, Repairing].iter().any(|state| condition.state == state.name());
+    if !stalled.is_empty() {
+        let details = format!("too few nodes can store writes in {}; {faults}", named("group", &stalled));
+        set_state(&mut status, Unavailable, &details);
+    } else if is_mild {
+        set_state(&mut status, Degraded, &faults);
     } else {
-        format!("{}; {faults}", status.sentence)
-    };
+        status.sentence = format!("{}; {faults}", status.sentence);
+    }
     status
 }
 
@@ -132,12 +143,25 @@ pub fn assemble(map: &ClusterMap, statements: &Statements) -> StatusResponse {
         }
     });
     let nodes: Vec<NodeStatus> = nodes.collect();
-    let (healthy, mut sentence) = judge(&nodes, &groups);
+    let full = statements.iter().filter(|(_, statement)| statement.as_ref().is_some_and(is_disk_full));
+    let full_nodes: Vec<u64> = full.map(|(node, _)| *node).collect();
+    let (state, mut details) = judge(&nodes, &groups, &full_nodes);
+    let healthy = !matches!(state, Unavailable | Electing);
     if healthy && let Some(moving) = judge_leaving(map, statements) {
-        sentence = format!("{sentence}; {moving}");
+        details = format!("{details}; {moving}");
     }
     let cluster_id = map.settings.as_ref().map(|settings| settings.cluster_id.clone()).unwrap_or_default();
-    StatusResponse { cluster_id, healthy, sentence, nodes, groups }
+    let condition = Some(ClusterCondition { full_nodes, ..ClusterCondition::default() });
+    let mut status = StatusResponse { cluster_id, healthy, sentence: String::new(), nodes, groups, condition };
+    set_state(&mut status, state, &details);
+    status
+}
+
+fn is_disk_full(statement: &InspectResponse) -> bool {
+    match statement.supported_level {
+        0 => statement.chunks.as_ref().is_some_and(|chunks| level5::is_disk_full(&chunks.problems)),
+        _ => statement.is_disk_full,
+    }
 }
 
 fn chunks_status(report: ChunksReport) -> ChunksStatus {
@@ -226,40 +250,35 @@ fn has_quorum_of(group: &GroupStatus, counts: impl Fn(u64) -> bool) -> bool {
     voters().filter(|replica| replica.reachable && counts(replica.node)).count() * 2 > voters().count()
 }
 
-fn judge(nodes: &[NodeStatus], groups: &[GroupStatus]) -> (bool, String) {
+fn judge(nodes: &[NodeStatus], groups: &[GroupStatus], full_nodes: &[u64]) -> (Health, String) {
     let down: Vec<String> = nodes.iter().filter(|node| !node.reachable).map(|node| node.id.to_string()).collect();
     let without_quorum: Vec<String> =
         groups.iter().filter(|group| !has_quorum(group)).map(|group| group.id.to_string()).collect();
     let leaderless = groups.iter().filter(|group| group.leader == 0).count();
-    let is_full = |chunks: &ChunksStatus| chunks.problems.iter().any(|one| one == DISK_FULL);
-    let full: Vec<String> =
-        nodes.iter().filter(|node| node.chunks.as_ref().is_some_and(is_full)).map(|node| node.id.to_string()).collect();
-    let sentence = if !without_quorum.is_empty() {
-        format!(
-            "{Unavailable}: no quorum in {}; start {}, or run `yunbase cluster recover` on a surviving node if the loss is permanent",
+    let full: Vec<String> = full_nodes.iter().map(u64::to_string).collect();
+    if !without_quorum.is_empty() {
+        let details = format!(
+            "no quorum in {}; start {}, or run `yunbase cluster recover` on a surviving node if the loss is permanent",
             named("group", &without_quorum),
             named("node", &down)
-        )
+        );
+        (Unavailable, details)
     } else if leaderless > 0 {
-        format!("{Electing}: {leaderless} of {} groups currently have no leader", groups.len())
+        (Electing, format!("{leaderless} of {} groups currently have no leader", groups.len()))
     } else if !full.is_empty() {
-        format!(
-            "{Degraded}: the disk is full on {}, where new data is refused; delete files outside the data directory, delete and purge data, or enlarge the disk",
+        let details = format!(
+            "the disk is full on {}, where new data is refused; delete files outside the data directory, delete and purge data, or enlarge the disk",
             named("node", &full)
-        )
+        );
+        (Degraded, details)
     } else if !down.is_empty() {
-        format!("{Degraded}: {} cannot be reached; all groups are available, with fewer replicas", named("node", &down))
-    } else if let Some(sentence) = judge_chunks(nodes) {
-        sentence
+        (Degraded, format!("{} cannot be reached; all groups are available, with fewer replicas", named("node", &down)))
+    } else if let Some(judgement) = judge_chunks(nodes) {
+        judgement
     } else {
-        format!(
-            "{Healthy}: {} node{}, {} groups, all with a leader",
-            nodes.len(),
-            if nodes.len() == 1 { "" } else { "s" },
-            groups.len()
-        )
-    };
-    (without_quorum.is_empty() && leaderless == 0, sentence)
+        let plural = if nodes.len() == 1 { "" } else { "s" };
+        (Healthy, format!("{} node{plural}, {} groups, all with a leader", nodes.len(), groups.len()))
+    }
 }
 
 /// `node 1`, or `nodes 1, 2`.
@@ -283,7 +302,7 @@ fn judge_leaving(map: &ClusterMap, statements: &Statements) -> Option<String> {
 }
 
 /// File storage problems while all nodes are reachable.
-fn judge_chunks(nodes: &[NodeStatus]) -> Option<String> {
+fn judge_chunks(nodes: &[NodeStatus]) -> Option<(Health, String)> {
     let with = |wrong: fn(&ChunksStatus) -> bool| -> Vec<String> {
         nodes.iter().filter(|node| node.chunks.as_ref().is_some_and(wrong)).map(|node| node.id.to_string()).collect()
     };
@@ -292,18 +311,19 @@ fn judge_chunks(nodes: &[NodeStatus]) -> Option<String> {
     let failed = with(|chunks| !chunks.problems.is_empty());
     let missing = with(|chunks| chunks.missing_copies > 0 || chunks.damaged_chunks > 0);
     if lost > 0 {
-        return Some(format!(
-            "{Damaged}: {lost} file chunks have no intact copy; run `yunbase storage verify` to list the affected files"
-        ));
+        let details =
+            format!("{lost} file chunks have no intact copy; run `yunbase storage verify` to list the affected files");
+        return Some((Damaged, details));
     }
     if !failed.is_empty() {
-        return Some(format!(
-            "{Degraded}: the file storage disks of {} accept no new data; all groups are available",
-            named("node", &failed)
+        let nodes = named("node", &failed);
+        return Some((
+            Degraded,
+            format!("the file storage disks of {nodes} accept no new data; all groups are available"),
         ));
     }
     if !missing.is_empty() {
-        return Some(format!("{Repairing}: some file chunks are under-replicated; all groups are available"));
+        return Some((Repairing, "some file chunks are under-replicated; all groups are available".to_owned()));
     }
     None
 }
@@ -360,11 +380,18 @@ mod tests {
         let status = assemble(&map(), &one_down);
         assert!(status.healthy && status.sentence.starts_with("degraded: node 3"), "{}", status.sentence);
 
-        let mut full = all.clone();
-        full.get_mut(&2).unwrap().as_mut().unwrap().chunks =
-            Some(ChunksReport { problems: vec![DISK_FULL.to_owned()], ..ChunksReport::default() });
-        let sentence = assemble(&map(), &full).sentence;
-        assert!(sentence.starts_with("degraded: the disk is full on node 2,"));
+        let problems = vec!["data_dir: the disk is full".to_owned()];
+        for report in [
+            InspectResponse { supported_level: 6, is_disk_full: true, ..statement(1) },
+            InspectResponse { chunks: Some(ChunksReport { problems, ..ChunksReport::default() }), ..statement(1) },
+        ] {
+            let mut full = all.clone();
+            full.insert(2, Some(report));
+            let status = assemble(&map(), &full);
+            assert!(status.sentence.starts_with("degraded: the disk is full on node 2,"));
+            let condition = status.condition.unwrap();
+            assert_eq!((condition.state.as_str(), condition.full_nodes), ("degraded", vec![2]));
+        }
 
         let leader_down = BTreeMap::from([(1, None), (2, Some(statement(1))), (3, Some(statement(1)))]);
         assert!(assemble(&map(), &leader_down).sentence.starts_with("electing"));
@@ -394,6 +421,9 @@ mod tests {
             let status = with_faults(assemble(&map(), &all), &verdicts);
             assert_eq!(status.sentence, format!("{beginning} node 1 is unfit (disk): it hangs"));
             assert_eq!(status.healthy, is_healthy);
+            let condition = status.condition.unwrap();
+            assert_eq!(condition.state, if is_healthy { "degraded" } else { "unavailable" });
+            assert_eq!(condition.faults, [NodeFault { node: 1, fault: "disk".into() }]);
         }
     }
 

@@ -17,7 +17,7 @@ use yunbase_router::Router;
 
 use crate::digest::{DIGEST_TIMEOUT, DigestError, Digests, ReplicaState};
 use crate::fitness::Pulses;
-use crate::inspect::{DISK_FULL, Inspect, Statements};
+use crate::inspect::{Inspect, Statements};
 
 /// A peer that does not report its status within this time counts as unreachable.
 const INSPECT_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -180,8 +180,9 @@ impl Inspect for PeerCalls {
             .collect();
         let mut chunks = self.chunks.get();
         let groups = self.router.groups();
-        if groups.iter().any(|group| group.group().disk_room() != DiskRoom::Enough) {
-            chunks.problems.push(DISK_FULL.to_owned());
+        let is_disk_full = groups.iter().any(|group| group.group().disk_room() != DiskRoom::Enough);
+        if is_disk_full {
+            chunks.problems.push("data_dir: the disk is full".to_owned());
         }
         InspectResponse {
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -191,6 +192,7 @@ impl Inspect for PeerCalls {
             chunks: Some(chunks),
             functions: self.functions.get().map(NodeFunctions::report),
             supported_level: supported_level(),
+            is_disk_full,
         }
     }
 }

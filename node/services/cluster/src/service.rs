@@ -28,10 +28,11 @@ use yunbase_protocol::proto::{
     RecentDenialsResponse, RemoveNodeRequest, RemoveNodeResponse, ReplicaDigest, StatusRequest, StatusResponse,
     TransferLeaderRequest, TransferLeaderResponse, remove_node_response,
 };
+use yunbase_protocol::status::Health;
 
 use super::digest::ReplicaState;
 use super::founding;
-use super::inspect::{best_views, settled_status};
+use super::inspect::{best_views, set_state, settled_status};
 use super::removal::{self, Removal, RemovalError};
 use crate::peer::PeerCalls;
 use crate::upgrade::Hold;
@@ -148,10 +149,10 @@ impl Cluster for ClusterService {
         }
         if self.hold.is_active() {
             let reason = self.hold.reason();
-            status.sentence = match status.healthy {
-                true => format!("unavailable: {reason}"),
-                false => format!("{}; {reason}", status.sentence),
-            };
+            match status.healthy {
+                true => set_state(&mut status, Health::Unavailable, &reason),
+                false => status.sentence = format!("{}; {reason}", status.sentence),
+            }
             status.healthy = false;
         }
         Ok(Response::new(status))

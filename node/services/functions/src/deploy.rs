@@ -44,6 +44,7 @@ pub(crate) use code::{Code, Package};
 use handover::Moved;
 use overlap::overlapped;
 use ready::Requirement;
+pub(crate) use ready::Warnings;
 use rollback::{LAST_VARIABLES, NewVersion};
 pub(crate) use source::SourceDeployment;
 pub(crate) use warm_up::WarmUp;
@@ -116,7 +117,7 @@ impl Deployer {
         deployments: Vec<Deployment>,
         by: &str,
         dry_run: bool,
-    ) -> Result<(Vec<Live>, Vec<String>), Failure> {
+    ) -> Result<(Vec<Live>, Warnings), Failure> {
         if dry_run && deployments.is_empty() {
             return Ok((Vec::new(), self.unable_to_run(scope).await?));
         }
@@ -166,7 +167,7 @@ impl Deployer {
         for Live { function, version } in &lives {
             // The versions are live, so a failure to search them must not fail the deploy.
             if let Ok(Some(library)) = self.0.packages.context_loser(&scope.env, version).await {
-                warnings.push(format!(
+                warnings.texts.push(format!(
                     "function `{}` can run as the wrong user, because `{library}` mixes up calls that overlap; set its `concurrency` to 1",
                     function.name
                 ));
@@ -505,7 +506,7 @@ impl Deployer {
         lives: &[Live],
         commit: Option<Changes>,
         requirement: Requirement,
-    ) -> Result<Vec<String>, Failure> {
+    ) -> Result<Warnings, Failure> {
         let names: Vec<String> = lives.iter().map(|live| live.function.name.clone()).collect();
         let put = async {
             let warnings = self.prepare(scope, lives, requirement).await?;

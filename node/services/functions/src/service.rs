@@ -204,7 +204,7 @@ impl Functions for FunctionService {
             }
         };
         let shown = lives.into_iter().map(|live| self.shown(live, true));
-        Ok(Response::new(proto::DeployFunctionsResponse { functions: shown.collect(), warnings }))
+        Ok(Response::new(wire::deployed(shown.collect(), warnings)))
     }
 
     async fn list(
@@ -284,7 +284,7 @@ impl Functions for FunctionService {
             self.deployer.deploy_source(scope, deployment, by).await
         };
         let (live, warnings) = self.finish_deployment(&call, act, deployed.await).await?;
-        Ok(Response::new(proto::DeployFunctionsResponse { functions: vec![self.shown(live, true)], warnings }))
+        Ok(Response::new(wire::deployed(vec![self.shown(live, true)], warnings)))
     }
 
     async fn rollback(

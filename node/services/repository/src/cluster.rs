@@ -16,8 +16,6 @@ use crate::error::{Error, Result};
 
 /// The name under which the operators and the keys for all environments are backed up.
 pub const CLUSTER: &str = "_cluster";
-/// The error of each environment while the schedule is paused. The command line and the console recognize it.
-pub const PAUSED: &str = "the schedule is paused";
 /// The largest message of the service `BackupData`: a page, and one more document of the largest size.
 pub const MESSAGE_BYTES_MAX: usize = 64 << 20;
 

@@ -59,7 +59,7 @@ pub use self::restore::{
 };
 pub use self::restore::{Everything, Restore, restored_policy};
 pub use archive::Archive;
-pub use cluster::{CLUSTER, Cluster, MESSAGE_BYTES_MAX, PAUSED};
+pub use cluster::{CLUSTER, Cluster, MESSAGE_BYTES_MAX};
 pub use drill::sample::SAMPLE_BYTES;
 pub use drill::timing::DrillTiming;
 pub use drill::{drill, is_scratch, scratch_life};

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 pub(crate) use yunbase_base::state::notices::{ABANDONED_MS, NOTICES};
 use yunbase_base::system_store::{Index, Layout};
+use yunbase_protocol::level5;
 
 /// The `cloud.openapi` methods that an environment has added.
 pub(crate) const METHODS: &str = "_sys.wechat_methods";
@@ -251,9 +252,22 @@ pub(crate) struct Notice {
     /// Its writes that remain were all made from this time on, and have their cause in the history.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) traced_from_ms: Option<i64>,
+    /// Set while a restore may have removed its order from the app. Read it with [`Self::has_later_order`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) later_order: Option<bool>,
 }
 
 impl Notice {
+    /// Whether its order was placed after the restored moment. Release 0.6.0 stored this only in the reason.
+    pub(crate) fn has_later_order(&self) -> bool {
+        self.later_order.unwrap_or_else(|| level5::has_later_order(&self.last_error))
+    }
+
+    /// Whether release 0.6.0 held it although some of its writes remain. Later releases refuse such a restore, or interrupt it.
+    pub(crate) fn was_partly_undone_at_level5(&self) -> bool {
+        level5::has_other_writes(&self.last_error)
+    }
+
     pub(crate) fn is_push(&self) -> bool {
         self.id.starts_with(PUSH_ID_PREFIX)
     }

@@ -131,6 +131,7 @@ impl From<Notice> for proto::PayNotice {
             (false, true) => "payment",
             (false, false) => "refund",
         };
+        let later_order = Some(notice.has_later_order());
         Self {
             id: notice.id,
             kind: kind.to_owned(),
@@ -143,6 +144,7 @@ impl From<Notice> for proto::PayNotice {
             attempts: notice.attempts,
             next_attempt_at_ms: notice.due_ms.filter(|ms| *ms != ABANDONED_MS).unwrap_or(0),
             last_error: notice.last_error,
+            later_order,
         }
     }
 }

@@ -232,8 +232,7 @@ async fn wait_for_copies(plan: &Plan, ca_file: Option<&Path>) -> Result<Value, C
             tell(&progress);
             shown = progress;
         }
-        let sentence = status["sentence"].as_str().unwrap_or_default();
-        Ok(done == all && !Health::Repairing.is_reported_by(sentence))
+        Ok(done == all && status["state"] != Health::Repairing.name())
     });
     Box::pin(is_settled).await?;
     Ok(status)

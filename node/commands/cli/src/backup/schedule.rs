@@ -4,12 +4,13 @@ mod set;
 
 use clap::Subcommand;
 use serde_json::{Value, json};
+use yunbase_client::level5;
 use yunbase_client::proto::backups_client::BackupsClient;
 use yunbase_client::proto::{
     BackupSchedule, GetBackupScheduleRequest, GetBackupScheduleResponse, RemoveBackupScheduleRequest,
     SetBackupScheduleRequest,
 };
-use yunbase_repository::{Access, PAUSED, shown};
+use yunbase_repository::{Access, shown};
 use yunbase_server_proto::restores_client::RestoresClient;
 use yunbase_server_proto::{
     GetTransferSettingsRequest, GetTransferSettingsResponse, ListDrillsRequest, ListDrillsResponse,
@@ -78,7 +79,7 @@ fn none() -> CliError {
 /// Sets the stored schedule again, which ends its pause. `access` replaces its repository and secrets, and makes up for a
 /// missing schedule with the defaults.
 pub(crate) async fn resume(management: &Management, access: Option<&Access>) -> Result<(), CliError> {
-    let GetBackupScheduleResponse { schedule, states } = stored(management).await?;
+    let GetBackupScheduleResponse { schedule, states, .. } = stored(management).await?;
     let default = access.map(|_| default_schedule());
     let mut schedule = schedule.or(default).ok_or_else(none)?;
     // It may name deleted environments, which the cluster would refuse.
@@ -145,7 +146,7 @@ async fn show(management: &Management) -> Result<Printed, CliError> {
         "repository": schedule.repository,
         "folder_nodes": (!transfer.folder_nodes.is_empty()).then_some(&transfer.folder_nodes),
         "all": schedule.environments.is_empty(),
-        "paused": response.states.iter().any(|state| state.error == PAUSED),
+        "paused": response.paused.unwrap_or_else(|| level5::is_paused(&response.states)),
         "continuous": schedule.continuous,
         "every_s": schedule.every_s,
         "keep_s": schedule.keep_s,

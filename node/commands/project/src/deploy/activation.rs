@@ -51,6 +51,7 @@ impl Activation {
                     done += batch.len();
                     answers.functions.extend(answer.functions);
                     answers.warnings.extend(answer.warnings);
+                    answers.no_node_runs = answer.no_node_runs;
                 }
                 Err(error) if is_invalid(&error) => self.set_aside(&batch, error).await?,
                 Err(error) => return Err(self.explained(error, &batch).await),

@@ -22,14 +22,13 @@ use super::project::{LocalFunction, Project};
 use super::schema::Schema;
 use super::unknown_names;
 use crate::functions::printable;
-use crate::table::word;
+use crate::table::{NO_NODE_RUNS, word};
 use yunbase_cli::environment::Environment;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::moment::shown;
 use yunbase_cli::output::{print_note, print_warning};
 use yunbase_cli::{say, sayln};
-use yunbase_workers::host::NO_NODE_RUNS;
 
 /// Time that a request gets for each function of a large project: a node unpacks and loads them one after another.
 const TIME_PER_FUNCTION: Duration = Duration::from_secs(15);
@@ -66,8 +65,9 @@ struct Rollout<'a> {
     activation: Activation,
     /// Uploaded packages that no version has taken over, by function.
     sent: BTreeMap<String, Sent>,
-    /// The cluster's warning that none of its nodes can run functions.
-    cannot_run: Option<String>,
+    /// The cluster's warnings.
+    warnings: Vec<String>,
+    no_node_runs: bool,
 }
 
 /// Deploys a project; answers with a row for each function, also for those that are left alone. With a project file there
@@ -105,7 +105,8 @@ pub(crate) async fn roll_out(project: Project, environment: &Environment, how: H
         how,
         steps: Vec::new(),
         sent: BTreeMap::new(),
-        cannot_run: None,
+        warnings: Vec::new(),
+        no_node_runs: false,
     };
     let outcome = Box::pin(rollout.run(project.functions, &deployed)).await;
     // Where the outcome is unknown, the cluster may be reading them now.
@@ -127,8 +128,8 @@ pub(crate) async fn roll_out(project: Project, environment: &Environment, how: H
             ));
         }
     }
-    // Last, so that no other message hides it.
-    if let Some(warning) = &rollout.cannot_run {
+    // Last, so that no other message hides them.
+    for warning in &rollout.warnings {
         print_warning(format_args!("{warning}"));
     }
     Ok(rollout.rows())
@@ -169,16 +170,11 @@ impl Rollout<'_> {
             // Its answer has only warnings, so a failure does not stop the deploy.
             let asked = Box::pin(self.activation.functions.deploy(Vec::new(), true));
             if let Ok(Ok(checked)) = tokio::time::timeout(RUN_CHECK_MAX, asked).await {
-                answer.warnings = checked.warnings;
+                (answer.warnings, answer.no_node_runs) = (checked.warnings, checked.no_node_runs);
             }
         }
-        for warning in answer.warnings {
-            if warning.starts_with(NO_NODE_RUNS) {
-                self.cannot_run = Some(warning);
-            } else {
-                print_warning(warning);
-            }
-        }
+        self.warnings = answer.warnings;
+        self.no_node_runs = answer.no_node_runs == Some(true);
         for function in answer.functions {
             if !self.how.dry_run {
                 self.sent.remove(&function.name);
@@ -297,7 +293,7 @@ impl Rollout<'_> {
                 "function": name, "change": change, "version": version.map(|version| version.number),
                 "next_runs": version.map(|version| next_runs(version, 3)).unwrap_or_default(),
             });
-            if self.cannot_run.is_some() {
+            if self.no_node_runs {
                 row["warning"] = json!(NO_NODE_RUNS);
             }
             if has_file {

@@ -10,9 +10,7 @@ pub const ABANDONED_MS: i64 = 253_370_764_800_000;
 pub const ALL_UNDONE: &str = "undone";
 /// With a number from 0, the id of a document in a restore's marker: [`RestoredNotices`].
 pub const MARKER_PREFIX: &str = "undone-notices/";
-/// Is in the `last_error` of a held payment whose order was placed after the restored moment. It is part of the stored format.
-pub const LATER_ORDER_MARK: &str = "the order was placed after the restored moment";
-/// The whole reason. Only the words after the mark may change.
+/// The `last_error` of a held payment whose order was placed after the restored moment.
 pub const LATER_ORDER: &str = "the order was placed after the restored moment; if the app no longer has it, enter it again and deliver the notice, or refund it";
 
 /// Some of the notices whose state at the restored moment matters.
@@ -45,15 +43,4 @@ pub struct UnfinishedNotice {
 /// Whether a notice reports a payment, a refund or a virtual payment, and not another pushed message.
 pub fn is_financial(id: &str, out_trade_no: &str) -> bool {
     !id.starts_with("push/") || out_trade_no.starts_with("xpay_")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_reason_begins_with_the_mark_that_every_release_has_stored() {
-        assert_eq!(LATER_ORDER_MARK, "the order was placed after the restored moment");
-        assert!(LATER_ORDER.starts_with(LATER_ORDER_MARK));
-    }
 }

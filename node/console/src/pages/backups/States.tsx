@@ -9,15 +9,16 @@ import { Table } from '@/ui/Table';
 import { Text } from '@/ui/Text';
 import styles from './backups.module.css';
 import { EnvironmentName } from './EnvironmentName';
-import { CLUSTER, type Coverage, PAUSED } from './periods';
+import { CLUSTER, type Coverage } from './periods';
 
 export interface StatesProps {
   coverage: readonly Coverage[];
+  isPaused: boolean;
   onRestore: (request: StartRestoreRequestInput) => void;
 }
 
 /** The last restorable moment and the last error of each environment. */
-export function States({ coverage, onRestore }: StatesProps) {
+export function States({ coverage, isPaused, onRestore }: StatesProps) {
   const { t } = useTranslation('backups');
   const whyNot = ({ env, untilMs, damagedBackups }: Coverage) => {
     if (env === CLUSTER) return t('states.clusterHint');
@@ -31,7 +32,7 @@ export function States({ coverage, onRestore }: StatesProps) {
         rowKey={({ env }) => env}
         empty={<p className={styles.hint}>{t('states.none')}</p>}
         columns={[
-          { id: 'env', title: t('environment'), render: (one) => <State of={one} /> },
+          { id: 'env', title: t('environment'), render: (one) => <State of={one} isPaused={isPaused} /> },
           {
             id: 'until',
             title: t('states.until'),
@@ -62,16 +63,16 @@ export function States({ coverage, onRestore }: StatesProps) {
 
 const TONES = { failing: 'danger', unscheduled: 'plain', paused: 'warn', waiting: 'warn', ok: 'ok' } as const;
 
-function stateOf({ isScheduled, untilMs, error }: Coverage): keyof typeof TONES {
+function stateOf({ isScheduled, untilMs, error }: Coverage, isPaused: boolean): keyof typeof TONES {
   if (!isScheduled) return 'unscheduled';
-  if (error === PAUSED) return 'paused';
+  if (isPaused) return 'paused';
   if (error) return 'failing';
   return untilMs ? 'ok' : 'waiting';
 }
 
-function State({ of }: { of: Coverage }) {
+function State({ of, isPaused }: { of: Coverage; isPaused: boolean }) {
   const { t } = useTranslation('backups');
-  const state = stateOf(of);
+  const state = stateOf(of, isPaused);
   return (
     <>
       <EnvironmentName env={of.env} />{' '}

@@ -12,7 +12,7 @@ import { Skeleton } from '@/ui/Progress';
 import { BackupList, DamagedBackups } from './BackupList';
 import { Drills } from './Drills';
 import { OpenRestores } from './OpenRestores';
-import { CLUSTER, coverageOf, flatten, PAUSED } from './periods';
+import { CLUSTER, coverageOf, flatten } from './periods';
 import { RestoreDialog } from './RestoreDialog';
 import { Restores } from './Restores';
 import { Paused, Schedule } from './Schedule';
@@ -83,9 +83,9 @@ export default function BackupsPage() {
       )}
       {schedule && (
         <>
-          {data.states.some((state) => state.error === PAUSED) && <Paused schedule={schedule} states={data.states} />}
+          {data.paused && <Paused schedule={schedule} states={data.states} />}
           <Schedule schedule={schedule} onEdit={() => setEditing(true)} />
-          <States coverage={coverage} onRestore={setRestoring} />
+          <States coverage={coverage} isPaused={!!data.paused} onRestore={setRestoring} />
           <Uploads />
           <DamagedBackups damaged={damaged} />
           <Section title={t('timeline.title')}>

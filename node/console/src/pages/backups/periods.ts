@@ -3,8 +3,6 @@ import type { BackupInfo, BackupState, DamagedBackup, StoredBackup } from '@/api
 
 /** The name under which the operators and the keys for all environments are backed up. */
 export const CLUSTER = '_cluster';
-/** The error of each environment while the schedule is paused. */
-export const PAUSED = 'the schedule is paused';
 const SECOND_MS = 1_000;
 
 /** Both ends are included, in milliseconds since 1970. */

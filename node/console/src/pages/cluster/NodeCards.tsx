@@ -29,7 +29,7 @@ function Card({ node }: { node: NodeStatus }) {
   const { t } = useTranslation('cluster');
   const format = useFormat();
   const { id, httpAddress, zone, reachable, leaving, version, uptimeS, residentBytes, groupsLed, chunks } = node;
-  const isUnfit = faultsOf(useHealth().status?.sentence ?? '').some((one) => one.node === id);
+  const isUnfit = faultsOf(useHealth().status?.condition).some((one) => one.node === id);
   return (
     <>
       <span className={styles.head}>

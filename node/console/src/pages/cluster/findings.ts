@@ -1,6 +1,6 @@
 // What there is to know about a cluster as it is now, worked out from `Cluster/Status`, the worst first.
 import type { NodeStatus, StatusResponse } from '@/api/types';
-import { DISK_FULL, faultsOf } from '@/app/health';
+import { faultsOf } from '@/app/health';
 import { CAUGHT_UP_LAG_MAX, hasQuorum, numbers } from './quorum';
 
 /** A disk with less free space than this share is told of. */
@@ -21,7 +21,7 @@ const finding = <const K extends string>(tone: Finding<K>['tone'], key: K, value
 });
 
 /** Everything that somebody who runs the cluster should know. Empty = all is well. */
-export function findings({ nodes, groups, sentence }: StatusResponse) {
+export function findings({ nodes, groups, condition }: StatusResponse) {
   const broken = groups.filter((group) => !hasQuorum(group));
   const leaderless = groups.filter((group) => !group.leader && hasQuorum(group));
   const down = nodes.filter(({ reachable }) => !reachable);
@@ -35,19 +35,22 @@ export function findings({ nodes, groups, sentence }: StatusResponse) {
   // Each node tells of the copies of others too, so these are the same ones.
   const most = (of: 'lostChunks' | 'missingCopies') => Math.max(0, ...nodes.map(({ chunks }) => chunks?.[of] ?? 0));
   const damaged = nodes.reduce((sum, { chunks }) => sum + (chunks?.damagedChunks ?? 0), 0);
+  const fullNodes = condition?.fullNodes ?? [];
   const named = (of: readonly { id: number }[]) => ({ count: of.length, numbers: numbers(of) });
 
   const found = [
     broken.length > 0 && finding('danger', 'noQuorum', { ...named(broken), nodes: numbers(down) }),
     most('lostChunks') > 0 && finding('danger', 'lostChunks', { count: most('lostChunks') }),
-    ...faultsOf(sentence).map(({ node, fault }) => finding('warn', `unfit.${fault}`, { node })),
+    ...faultsOf(condition).map(({ node, fault }) => finding('warn', `unfit.${fault}`, { node })),
     leaderless.length > 0 && finding('warn', 'noLeader', named(leaderless)),
     down.length > 0 && !broken.length && finding('warn', 'down', named(down)),
-    ...nodes.flatMap(({ id, chunks }) =>
-      (chunks?.problems ?? []).map((problem) =>
-        problem === DISK_FULL ? finding('danger', 'diskFull', { node: id }) : finding('warn', 'disk', { node: id, problem }),
-      ),
-    ),
+    ...fullNodes.map((node) => finding('danger', 'diskFull', { node })),
+    ...nodes.flatMap(({ id, chunks }) => {
+      const problems = chunks?.problems ?? [];
+      // A full disk is among the problems too.
+      const isReported = fullNodes.includes(id) && problems.length === 1;
+      return isReported ? [] : problems.map((problem) => finding('warn', 'disk', { node: id, problem }));
+    }),
     ...nodes.filter(isNearlyFull).map(({ id }) => finding('warn', 'full', { node: id })),
     most('missingCopies') + damaged > 0 && finding('warn', 'repairing', { count: most('missingCopies') + damaged }),
     ...nodes.flatMap(({ id, functions }) =>

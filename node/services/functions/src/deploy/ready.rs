@@ -8,7 +8,6 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::failure_kind::{FailureKind, LoadFault, RefusedFunction};
 use yunbase_base::system_store::Scope;
 use yunbase_net::peer_proto::PrepareFunctionsResponse;
-use yunbase_workers::host::NO_NODE_RUNS;
 use yunbase_workers::{CallError, Reason, Runner};
 
 use super::overlap::overlapped;
@@ -31,6 +30,15 @@ pub(super) enum Requirement {
     Loaded,
     /// No node has refused them. A rollback must work while the live version occupies all workers.
     NotRefused,
+}
+
+/// What the caller of a successful deploy should know.
+#[derive(Debug, Default)]
+pub(crate) struct Warnings {
+    /// One sentence each.
+    pub(crate) texts: Vec<String>,
+    /// Whether no node can run functions.
+    pub(crate) no_node_runs: bool,
 }
 
 impl Deployer {
@@ -67,7 +75,7 @@ impl Deployer {
         scope: &Scope,
         lives: &[Live],
         requirement: Requirement,
-    ) -> Result<Vec<String>, Failure> {
+    ) -> Result<Warnings, Failure> {
         let prepared =
             lives.iter().map(|live| Prepared { function: live.function.clone(), version: live.version.clone() });
         let prepared: Vec<Prepared> = prepared.collect();
@@ -84,14 +92,14 @@ impl Deployer {
     }
 
     /// The warnings of any deploy to a cluster in which no node can run functions; otherwise none.
-    pub(super) async fn unable_to_run(&self, scope: &Scope) -> Result<Vec<String>, Failure> {
+    pub(super) async fn unable_to_run(&self, scope: &Scope) -> Result<Warnings, Failure> {
         if self.runner().await.is_ok() {
-            return Ok(Vec::new());
+            return Ok(Warnings::default());
         }
         let responses = self.ask_nodes(scope, &[]).await;
         match responses.iter().all(|one| one.has_no_runner) {
             true => verdict(responses, Requirement::NotRefused),
-            false => Ok(Vec::new()),
+            false => Ok(Warnings::default()),
         }
     }
 
@@ -173,7 +181,7 @@ impl Deployer {
 }
 
 /// Decides from the responses of all nodes whether versions may go live, and returns the warnings.
-fn verdict(responses: Vec<PrepareFunctionsResponse>, requirement: Requirement) -> Result<Vec<String>, Failure> {
+fn verdict(responses: Vec<PrepareFunctionsResponse>, requirement: Requirement) -> Result<Warnings, Failure> {
     let is_loaded = responses.iter().any(|one| one.warnings.is_empty());
     // Where no node runs functions, there is no working version to lose.
     let has_no_runner = responses.iter().all(|one| one.has_no_runner);
@@ -192,13 +200,8 @@ fn verdict(responses: Vec<PrepareFunctionsResponse>, requirement: Requirement) -
         let functions = functions.iter().filter_map(|json| serde_json::from_str(json).ok()).take(NAMED_FUNCTIONS_MAX);
         return Err(refused(joined(&refusals)).with_kind(FailureKind::FunctionsRefused(functions.collect())));
     }
-    if has_no_runner {
-        warnings.push(format!(
-            "{NO_NODE_RUNS}, so EVERY CALL WILL FAIL until a node is fixed; run `yunbase doctor` for the remedy"
-        ));
-    }
     if is_loaded || has_no_runner || requirement == Requirement::NotRefused {
-        return Ok(warnings);
+        return Ok(Warnings { texts: warnings, no_node_runs: has_no_runner });
     }
     let message = format!(
         "no node has loaded the functions, so they were not activated; check `yunbase status` and try again: {}",
@@ -245,8 +248,7 @@ mod tests {
         assert!(verdict(vec![busy()], Requirement::NotRefused).is_ok());
         for (other, expected) in [(unable(), true), (loaded(), false)] {
             let warnings = verdict(vec![unable(), other], Requirement::Loaded).unwrap();
-            let is_said = warnings.iter().any(|text| text.starts_with(NO_NODE_RUNS));
-            assert_eq!(is_said, expected);
+            assert_eq!(warnings.no_node_runs, expected);
         }
     }
 }

@@ -9,7 +9,7 @@ use yunbase_base::system_store::Scope;
 use yunbase_protocol::proto;
 use yunbase_workers::package::SourceFiles;
 
-use super::{Code, Deployer, Deployment, Live, Package, about};
+use super::{Code, Deployer, Deployment, Live, Package, Warnings, about};
 use crate::config::{check_name, config_of};
 use crate::packages::NewCode;
 use crate::record::VersionRecord;
@@ -53,7 +53,7 @@ impl Deployer {
         scope: &Scope,
         request: SourceDeployment,
         by: &str,
-    ) -> Result<(Live, Vec<String>), Failure> {
+    ) -> Result<(Live, Warnings), Failure> {
         check_name(&request.name)?;
         let live = self.live(scope, &request.name).await?;
         let (function, version) = live.unzip();
@@ -97,7 +97,7 @@ impl Deployer {
         // Up to this point the cluster has retained the package for its creator.
         drop(made);
         let (mut lives, mut warnings) = deployed.map_err(|failure| explained(failure, &missing))?;
-        warnings.extend(lacking(&missing));
+        warnings.texts.extend(lacking(&missing));
         // One was deployed.
         Ok((lives.remove(0), warnings))
     }

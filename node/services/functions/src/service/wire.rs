@@ -11,7 +11,7 @@ use yunbase_workers::Level;
 use yunbase_workers::package::{Edits, SourceFiles};
 
 use crate::config::{check_name, config_of, refused};
-use crate::deploy::{Code, Deployment, SourceDeployment};
+use crate::deploy::{Code, Deployment, SourceDeployment, Warnings};
 use crate::packages::NewCode;
 use crate::record::{LogRecord, Missed, Timer, VersionConfig, VersionRecord};
 use crate::timers::{self, TimerAhead};
@@ -254,4 +254,14 @@ pub(super) fn status_of(failure: Failure, request_id: &str) -> Status {
         Retry::SameSequence => proto::Retry::SameSequence,
     };
     with_kind(failed(class, &failure.code, failure.message, retry, request_id), failure.kind.as_deref())
+}
+
+/// The response to a deploy. The gravest warning comes last, so that no other hides it.
+pub(super) fn deployed(functions: Vec<proto::FunctionInfo>, warnings: Warnings) -> proto::DeployFunctionsResponse {
+    let Warnings { texts: mut warnings, no_node_runs } = warnings;
+    if no_node_runs {
+        let warning = "no node can run functions, so EVERY CALL WILL FAIL until a node is fixed; run `yunbase doctor` for the remedy";
+        warnings.push(warning.to_owned());
+    }
+    proto::DeployFunctionsResponse { functions, warnings, no_node_runs: Some(no_node_runs) }
 }

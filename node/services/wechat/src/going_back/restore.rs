@@ -116,7 +116,8 @@ impl GoingBack {
 
     /// Tells the operator which of the undone notices may find no order.
     pub async fn explain_later_orders(&self, ids: &[String]) -> Result<()> {
-        self.change_notices(ids, |ids| (undone(ids), doc! { "$set": { "last_error": LATER_ORDER } })).await
+        let update = || doc! { "$set": { "last_error": LATER_ORDER, "later_order": true } };
+        self.change_notices(ids, |ids| (undone(ids), update())).await
     }
 
     /// Once the data is replaced, does the same for what has happened since `from_ms`. Running attempts are voided before the

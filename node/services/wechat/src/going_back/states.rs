@@ -47,7 +47,7 @@ pub(crate) fn release(selection: Document) -> Change {
     let update = doc! {
         "$rename": { "undone_finish": "finished_at" },
         "$set": { "last_error": "" },
-        "$unset": { "due_ms": "", "may_have_writes": "" },
+        "$unset": { "due_ms": "", "may_have_writes": "", "later_order": "" },
     };
     (selection, update)
 }

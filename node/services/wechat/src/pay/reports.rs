@@ -153,6 +153,7 @@ impl Wechat {
             restores: None,
             may_have_writes: false,
             traced_from_ms: self.traced_from_ms(),
+            later_order: None,
         })
     }
 

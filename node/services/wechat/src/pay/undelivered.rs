@@ -11,7 +11,7 @@ use crate::{Context, Wechat};
 /// The update that ends the delivery of a notice and sets `fields`. The record then expires.
 pub(super) fn finish(now_ms: i64, mut fields: Document) -> Document {
     fields.insert("finished_at", bson::DateTime::from_millis(now_ms));
-    doc! { "$set": fields, "$unset": { "due_ms": "", "undone_finish": "", "is_interrupted": "" } }
+    doc! { "$set": fields, "$unset": { "due_ms": "", "undone_finish": "", "is_interrupted": "", "later_order": "" } }
 }
 
 /// The condition on `due_ms` that only undelivered notices meet.

@@ -80,6 +80,7 @@ impl Wechat {
             restores: None,
             may_have_writes: false,
             traced_from_ms: self.traced_from_ms(),
+            later_order: None,
         };
         let result = if !self.collection(context, NOTICES).insert(&notice).await? {
             self.stored_result(context, &notice).await?

@@ -28,7 +28,7 @@ impl Kit {
     /// Deploys, and returns the number of the new version and the messages about dependencies.
     async fn save(&self, request: SourceDeployment) -> Result<(i64, Vec<String>), Failure> {
         let saved = self.deployer.deploy_source(&scope(), request, "tester").await;
-        let (live, mut warnings) = saved?;
+        let (live, Warnings { texts: mut warnings, .. }) = saved?;
         // Ignore the warning that there is no runner.
         warnings.retain(|warning| warning.contains("package.json"));
         Ok((live.version.number, warnings))

@@ -132,6 +132,22 @@ async fn timers_wait_until_undone_notices_are_delivered_or_discarded() {
 }
 
 #[tokio::test]
+async fn a_later_order_is_known_by_its_field_or_by_the_reason_of_an_earlier_release() {
+    let shop = Shop::delivered().await;
+    shop.restore().await;
+    assert!(!shop.stored(PAYMENT).await.has_later_order());
+    for fields in [
+        doc! { "last_error": "the order was placed after the restored moment; if the app no longer has it" },
+        doc! { "last_error": "reworded", "later_order": true },
+    ] {
+        shop.change((doc! {}, doc! { "$set": fields })).await;
+        assert!(shop.stored(PAYMENT).await.has_later_order());
+    }
+    shop.discard(ALL_UNDONE).await;
+    assert!(!shop.stored(PAYMENT).await.has_later_order());
+}
+
+#[tokio::test]
 async fn a_notice_that_an_earlier_release_held_for_one_collection_is_not_delivered_with_the_others() {
     let shop = Shop::delivered().await;
     shop.restore().await;

@@ -3,7 +3,8 @@
 use bson::{Document, doc};
 use clap::Args;
 use serde_json::json;
-use yunbase_base::state::notices::{ALL_UNDONE, LATER_ORDER_MARK};
+use yunbase_base::state::notices::ALL_UNDONE;
+use yunbase_client::level5;
 use yunbase_client::proto::{DiscardPayNoticeRequest, ListPayNoticesRequest, PayNotice, RetryPayNoticeRequest};
 use yunbase_server_proto::{FinishedPayNotice, GetPayStatusRequest, PayItemRequest, PayPageRequest, RefusedPayNotice};
 
@@ -120,17 +121,10 @@ async fn list(service: &mut Connection, env: &str, args: &NoticesArgs) -> Result
     }
 }
 
-/// The order numbers of the notices whose reason has `mark`.
-fn held_for<'a>(rows: &'a [Document], mark: &str) -> Vec<&'a str> {
-    rows.iter()
-        .filter(|row| row.get_str("last_error").is_ok_and(|error| error.contains(mark)))
-        .filter_map(|row| row.get_str("out_trade_no").ok())
-        .collect()
-}
-
 /// A function that finds no order usually accepts the notice all the same.
 fn warn_of_later_orders(rows: &[Document]) {
-    let numbers = held_for(rows, LATER_ORDER_MARK);
+    let later = rows.iter().filter(|row| row.get_bool("later_order").unwrap_or(false));
+    let numbers: Vec<&str> = later.filter_map(|row| row.get_str("out_trade_no").ok()).collect();
     if !numbers.is_empty() {
         print_warning(format_args!(
             "these paid orders were placed after the restored moment; if the app no longer has one, enter it again and --redeliver its notice, or refund it: {}",
@@ -182,6 +176,7 @@ fn finished_row(finished: FinishedPayNotice) -> Document {
 
 fn row(notice: PayNotice) -> Document {
     let is_abandoned = notice.next_attempt_at_ms == 0;
+    let has_later_order = notice.later_order.unwrap_or_else(|| level5::has_later_order(&notice.last_error));
     doc! {
         "id": notice.id,
         "out_trade_no": notice.out_trade_no,
@@ -191,6 +186,7 @@ fn row(notice: PayNotice) -> Document {
         "attempts": i64::from(notice.attempts),
         "next_attempt": (!is_abandoned).then(|| time(notice.next_attempt_at_ms)),
         "abandoned": is_abandoned,
+        "later_order": has_later_order,
         "last_error": notice.last_error,
     }
 }
