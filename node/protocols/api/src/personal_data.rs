@@ -132,9 +132,13 @@ impl PersonalDataService {
         unfinished.insert("is_done", false);
         let earlier = self.documents.page::<Erasure>(scope, ERASURES, unfinished, &[], Vec::new(), 1);
         let mut erasure = earlier.await?.records.pop().unwrap_or_default();
+        let unionids = Box::pin(auth.unionids_of(&within, &subject)).await?;
         // An unfinished erasure has ids whose records it has already removed.
-        for (known, found) in [(&mut erasure.subject.uids, subject.uids), (&mut erasure.subject.owners, subject.owners)]
-        {
+        for (known, found) in [
+            (&mut erasure.subject.uids, subject.uids),
+            (&mut erasure.subject.owners, subject.owners),
+            (&mut erasure.unionids, unionids),
+        ] {
             known.extend(found);
             known.sort_unstable();
             known.dedup();
@@ -256,9 +260,7 @@ impl PersonalDataService {
             erasure.apply_with_history(store, &holding).await?;
         }
         erasure.is_done = true;
-        if erasure.remove.is_empty() {
-            erasure.address_hashes.clear();
-        }
+        erasure.forget_search();
         save(&erasure).await?;
 
         let uids = &erasure.subject.uids;

@@ -138,13 +138,32 @@ impl Auth {
     }
 
     /// Unlinks the provider of the WeChat account or custom id `link`, and ends all sessions. `false` if the user has no such link.
-    async fn remove_link(&self, scope: &Scope, uid: &str, link: &str) -> AuthResult<bool> {
+    /// Unless it `leaves_data`, it refuses while the next user of the WeChat account would get any.
+    pub(crate) async fn remove_link(
+        &self,
+        scope: &Scope,
+        uid: &str,
+        link: &str,
+        leaves_data: bool,
+    ) -> AuthResult<bool> {
         let identities = self.identities(scope, uid).await?;
         let Some(named) = links(&identities).find(|one| one.id == link) else {
             return Ok(false);
         };
         let linked: Vec<_> = links(&identities).filter(|one| one.provider == named.provider).collect();
-        self.unlink(scope, &self.require_user(scope, uid).await?, &linked, None).await?;
+        let user = self.require_user(scope, uid).await?;
+        let leftovers = match leaves_data {
+            true => Vec::new(),
+            false => Box::pin(self.leftovers(scope, &user, &linked)).await?,
+        };
+        if !leftovers.is_empty() {
+            let message = format!(
+                "nothing was unlinked, because the next user of the WeChat account would get what has its openid or unionid: {}; change or remove all such data, or accept that with `yunbase user address {uid} --remove {link} --leave-data`",
+                leftovers.join(", ")
+            );
+            return Err(AuthError::new(Reason::FailedPrecondition, message));
+        }
+        self.unlink(scope, &user, &linked, None).await?;
         self.end_sessions(scope, uid, None).await.map(|_| true)
     }
 

@@ -6,6 +6,7 @@
 
 mod documents;
 mod hold;
+mod leftovers;
 #[cfg(test)]
 mod tests;
 
@@ -18,6 +19,7 @@ use yunbase_base::collections::SESSIONS;
 
 pub use self::documents::{Moves, move_documents};
 pub use self::hold::Hold;
+pub use self::leftovers::separate_documents;
 use crate::Auth;
 use crate::contact::{EMAIL_PREFIX, PHONE_PREFIX};
 use crate::error::{AuthError, AuthResult, Reason};

@@ -16,6 +16,7 @@ use crate::error::AuthResult;
 use crate::owners::openids;
 use crate::records::{IdentityRecord, USERS, UserRecord};
 use crate::store::Scope;
+use crate::users::{Identity, UNIONID_PREFIX};
 
 /// Longer than backups are usually kept.
 const LIFE: Duration = Duration::from_secs(400 * 86_400);
@@ -29,6 +30,9 @@ pub struct RemovedUser {
     pub uid: String,
     /// The values that `_openid` has in the user's documents.
     pub owners: Vec<String>,
+    /// An erasure searches the documents for them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    unionids: Vec<String>,
     disabled: bool,
     credential_version: i64,
     /// The hash of the last password, if it replaced another.
@@ -70,12 +74,20 @@ fn owners(user: &UserRecord, identities: &[IdentityRecord]) -> Vec<String> {
     owners.into_iter().map(str::to_owned).collect()
 }
 
+/// A sign-in records a unionid that WeChat did not give at first only among the identities.
+fn unionids(user: &UserRecord, identities: &[IdentityRecord]) -> Vec<String> {
+    let linked = identities.iter().filter_map(|one| one.id.strip_prefix(UNIONID_PREFIX));
+    let others = linked.filter(|unionid| user.unionid.as_deref() != Some(*unionid));
+    others.map(str::to_owned).chain(user.unionid.clone()).collect()
+}
+
 impl RemovedUser {
     /// The record for a user who is about to be removed.
     pub fn of(user: &UserRecord, identities: &[IdentityRecord], now_ms: i64) -> Self {
         Self {
             uid: user.uid.clone(),
             owners: owners(user, identities),
+            unionids: unionids(user, identities),
             disabled: user.disabled,
             credential_version: user.credential_version,
             password: user.password.clone().filter(|_| user.credential_version > 0),
@@ -156,6 +168,28 @@ impl Auth {
     pub async fn subject_of(&self, scope: &Scope, user: &UserRecord) -> AuthResult<Subject> {
         let owners = owners(user, &self.identities(scope, &user.uid).await?);
         self.with_removed(scope, Subject::new(vec![user.uid.clone()], owners)).await
+    }
+
+    /// The unionids of the subject's present and removed accounts, except those that now sign in another user.
+    pub async fn unionids_of(&self, scope: &Scope, subject: &Subject) -> AuthResult<Vec<String>> {
+        let mut own = Vec::new();
+        for uid in &subject.uids {
+            let known = match self.user(scope, uid).await? {
+                Some(user) => unionids(&user, &self.identities(scope, uid).await?),
+                None => {
+                    let removed: Option<RemovedUser> = self.store.get(scope, REMOVED_USERS, uid).await?;
+                    removed.map(|removed| removed.unionids).unwrap_or_default()
+                }
+            };
+            for unionid in known {
+                // The appid is no part of this identity's id.
+                let identity = Identity::Unionid { appid: String::new(), unionid: unionid.clone() };
+                if self.user_by(scope, &identity).await?.is_none_or(|user| subject.uids.contains(&user.uid)) {
+                    own.push(unionid);
+                }
+            }
+        }
+        Ok(own)
     }
 
     /// Adds the ids of the removed accounts that had one of the subject's owners.

@@ -18,6 +18,7 @@ use crate::throttle::keyed_hash;
 use crate::{Auth, random};
 
 pub(super) const OPENID_PREFIX: &str = "wechat:";
+pub(super) const UNIONID_PREFIX: &str = "wechat_union:";
 pub(super) const CUSTOM_PREFIX: &str = "custom:";
 
 /// What a user signs in with.
@@ -57,7 +58,7 @@ impl Identity {
             Self::Device(hash) => format!("device:{hash}"),
             Self::Custom(id) => format!("{CUSTOM_PREFIX}{id}"),
             Self::Openid { appid, openid } => format!("{OPENID_PREFIX}{appid}:{openid}"),
-            Self::Unionid { unionid, .. } => format!("wechat_union:{unionid}"),
+            Self::Unionid { unionid, .. } => format!("{UNIONID_PREFIX}{unionid}"),
             Self::AnonymousOpenid { appid, openid } => {
                 format!("wechat_anonymous:{appid}:{openid}")
             }

@@ -1,7 +1,7 @@
 //! Applies erasures of users to a restore area, and notifies the triggers once the area is adopted.
 
 use bson::{doc, rawdoc};
-use yunbase_auth::owners::{Moves, move_documents};
+use yunbase_auth::owners::{Moves, separate_documents};
 use yunbase_auth::records::UserRecord;
 use yunbase_base::call::{Failure, KeyDirectory as _, Retry};
 use yunbase_base::error_code::ErrorCode;
@@ -37,13 +37,22 @@ impl LocalCluster {
         let (subject, unlinked) = self.subject_in(area, area.users(is_whole), first.clone()).await?;
         erasure.subject = subject;
         // Shared documents outlast the erasure, and must not pass to the next user of an openid that the person had unlinked.
-        Box::pin(move_documents(&store, &area.scope, &unlinked)).await?;
+        Box::pin(separate_documents(&store, &area.scope, &unlinked)).await?;
         let holdings = erasure.holdings(&store, &area.scope).await?;
-        for holding in &holdings {
-            erasure.apply(&store, holding).await?;
+        // At the restored moment, a unionid may have been another's.
+        let mut applied = erasure.clone();
+        if !erasure.unionids.is_empty() {
+            let filter = doc! { "unionid": { "$in": &erasure.unionids }, "_id": { "$nin": &erasure.subject.uids } };
+            let page =
+                store.page::<UserRecord>(&area.scope, area.users(is_whole), filter, &[], Vec::new(), ACCOUNTS_MAX);
+            let others = page.await?.records;
+            applied.unionids.retain(|unionid| others.iter().all(|user| user.unionid.as_ref() != Some(unionid)));
         }
-        if is_whole && erasure.remove.is_empty() {
-            erasure.address_hashes.clear();
+        for holding in &holdings {
+            applied.apply(&store, holding).await?;
+        }
+        if is_whole {
+            erasure.forget_search();
         }
         if !is_whole {
             // In the other collections, an openid of the restored moment may be another's.
@@ -68,7 +77,7 @@ impl LocalCluster {
     }
 
     /// The person's ids in the restored data. An openid passes from one account to another when it is unlinked, so it may have been
-    /// another's at that moment, or the person may have had one more, which is also returned with its uid.
+    /// another's at that moment, or the person may have had one more, which is also returned with its uid, as is its unionid.
     async fn subject_in(&self, area: &Area, users: &str, mut subject: Subject) -> Result<(Subject, Moves), Failure> {
         let (store, mut accounts) = (self.documents(), Vec::new());
         for filter in [subject.by_uid("_id"), subject.by_owner("openid")] {
@@ -76,11 +85,10 @@ impl LocalCluster {
             accounts.extend(page.await?.records);
         }
         let (own, others): (Vec<_>, Vec<_>) = accounts.into_iter().partition(|user| subject.uids.contains(&user.uid));
-        let unlinked: Moves = own
-            .iter()
-            .filter_map(|user| Some((user.openid.clone()?, user.uid.clone())))
-            .filter(|(openid, _)| !subject.owners.contains(openid))
-            .collect();
+        let mut unlinked = Moves::new();
+        for user in own.iter().filter(|user| user.openid.as_ref().is_some_and(|id| !subject.owners.contains(id))) {
+            unlinked.extend(user.openid.iter().chain(&user.unionid).map(|id| (id.clone(), user.uid.clone())));
+        }
         subject.owners.retain(|owner| others.iter().all(|user| user.document_owner() != owner));
         subject.owners.extend(own.into_iter().filter_map(|user| user.openid));
         subject.owners.sort_unstable();

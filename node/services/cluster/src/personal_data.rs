@@ -39,6 +39,9 @@ pub struct Erasure {
     /// Hashes of the person's addresses. A finished erasure has them only if a restore must search the collections of `remove`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub address_hashes: Vec<String>,
+    /// The person's unionids, which are kept for as long as those hashes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unionids: Vec<String>,
     /// If it keeps any: the app's other collections at the time.
     #[serde(default)]
     pub others: Vec<String>,

@@ -238,11 +238,11 @@ test('an erasure refuses until the owner has decided about each collection that 
   assert.deepEqual(await left(), expected);
 });
 
-test('her addresses, an openid inside an id and overwritten values are found, also when a restore repeats the erasure', async () => {
+test('her addresses, her unionid, an openid inside an id and overwritten values are found, also when a restore repeats the erasure', async () => {
   const { site } = shop;
   const { sub } = await shop.signIn('o-yun');
   for (const address of ['yun@example.com', '+86 13800000007']) await rpc('UserAddresses/SetUserAddress', { env, user: sub, address });
-  const hers = [{ _id: 'mail', to: 'Yun <Yun@example.com>' }, { _id: 'o-yun_2026-01-05' }, { _id: 'phone', tel: '138 0000 0007' }];
+  const hers = [{ _id: 'mail', to: 'Yun <Yun@example.com>' }, { _id: 'o-yun_2026-01-05' }, { _id: 'phone', tel: '138 0000 0007' }, { _id: 'union-yun' }];
   const others = [{ _id: 'other', to: 'xiaoyun@example.com', tel: '13800000008' }, { _id: 'passed-on', buyer: 'o-other', street: 'Silk Road' }];
   await site.cli('db', 'collection', 'create', 'parcels');
   await site.cli('db', 'insert', 'parcels', JSON.stringify([...hers, others[0], { _id: 'passed-on', buyer: 'o-yun', street: 'Tea Road' }]));
@@ -253,7 +253,7 @@ test('her addresses, an openid inside an id and overwritten values are found, al
 
   const { lines } = await exported(sub, '--include', 'parcels');
   assert.deepEqual(lines.filter(({ collection }) => collection === 'parcels').map(({ document }) => document), hers);
-  await site.refuses(['user', 'erase', sub, '--yes'], 6, /`parcels` \(3 in _id, tel, to\)/);
+  await site.refuses(['user', 'erase', sub, '--yes'], 6, /`parcels` \(4 in _id, tel, to\)/);
   await site.cli('user', 'erase', sub, '--remove', 'parcels', '--yes');
   assert.deepEqual(await read(shop, 'parcels'), others);
   for (const id of ['mail', 'passed-on']) assert.deepEqual(await site.rows('db', 'history', 'parcels', id), []);

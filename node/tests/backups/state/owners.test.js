@@ -69,7 +69,7 @@ before(async () => {
   shop.outside = await startOutside();
   await shop.connectWechat();
   await cli('policy', 'set', 'sign_in.anonymous=true');
-  for (const collection of ['orders', 'teams']) await shop.rpc('Data/Execute', { env, createCollection: { collection } });
+  for (const collection of ['orders', 'teams', 'carts']) await shop.rpc('Data/Execute', { env, createCollection: { collection } });
   for (const username of NAMES) {
     await shop.rpc('Auth/CreateUser', { env, username, password: PASSWORD });
     const session = users[username] = await signIn(username);
@@ -81,11 +81,14 @@ before(async () => {
   users.plain = await shop.signIn('o-plain');
   await shop.documents(users.plain.access_token, 'orders', { _id: 'plain' });
   await shop.documents(users.plain.access_token, 'teams', { members: ['o-annie', uid('bella'), 'o-carol', 'o-helen'] });
+  await cli('db', 'insert', 'carts', JSON.stringify([{ _id: 'o-annie', member: 'union-annie' }]));
   await cli('rules', 'set', 'teams', 'custom', '--file', write('teams.json', JSON.stringify({ read: 'auth.openid in doc.members' })));
   await cli('backup', 'create', '--all');
   const listed = await shop.site.rows('backup', 'list', '--all');
   [at, { cluster }] = [listed.find(({ environment }) => environment === env).until, listed[0]];
 
+  await assert.rejects(unlink('annie'), /`_id` of the document .*o-annie.* in `carts`/);
+  await shop.rpc('Data/Execute', { env, remove: { collection: 'carts', filter: { _id: 'o-annie' } } });
   for (const name of ['annie', 'carol', 'daisy', 'ellen', 'fiona', 'helen', 'irene', 'julia']) await unlink(name);
   successor = await shop.signIn('o-annie');
   await link(users.bella, 'o-carol');
@@ -105,7 +108,7 @@ before(async () => {
     if (!(name in RETURNING) || name === 'maria') users[name] = session;
     await cli('user', 'disable', session.sub);
   }
-  await cli('user', 'erase', 'helen', '--yes');
+  await cli('user', 'erase', 'helen', '--keep', 'teams', '--yes');
   await shop.signIn('o-irene');
   await cli('user', 'erase', 'o-irene', '--yes');
   await shop.renew(users.bella);
@@ -126,6 +129,7 @@ test("one restored collection has its owners' present _openid, and the users sta
 
 test('after a whole restore, an openid names only the user who has it now', async () => {
   await restore();
+  assert.deepEqual(await shop.site.documents('carts'), [{ _id: uid('annie'), member: uid('annie') }]);
   // Grace was deleted with her WeChat account, and returns with it.
   assert.deepEqual(await owners('orders'), { ...expected(), grace: 'o-grace' });
   assert.deepEqual(await members(), [uid('annie'), 'o-carol', uid('carol'), uid('helen')]);

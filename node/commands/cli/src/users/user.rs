@@ -116,6 +116,9 @@ struct AddressArgs {
     /// Take this address, WeChat account or custom id away from the user, as it is listed, and end all sessions
     #[arg(long, value_name = "ADDRESS")]
     remove: Option<String>,
+    /// Remove a WeChat account even if documents or files keep its openid or unionid, so that its next user gets them
+    #[arg(long, requires = "remove")]
+    leave_data: bool,
 }
 
 #[derive(Debug, Args)]
@@ -288,7 +291,7 @@ impl Session {
                 if self.shared.only_say(&self.target, &what) {
                     return Ok(());
                 }
-                let request = SetUserAddressRequest { env, user, address, remove };
+                let request = SetUserAddressRequest { env, user, address, remove, leave_data: args.leave_data };
                 self.connection.set_user_address(request).await?
             }
             None => {

@@ -30,6 +30,15 @@ impl Person {
         format!("{ADDRESS_PREFIX}{}", blake3::hash(address.as_bytes()).to_hex())
     }
 
+    /// Where `id` begins in `text`. A short id, such as `dev-ann`, must not be part of a longer word, such as `dev-anna` or `dev-ann-2`.
+    pub fn places_of(id: &str, text: &str) -> impl Iterator<Item = usize> {
+        let continues = |c: char| c.is_alphanumeric() || c == '-';
+        let is_word =
+            move |at: usize| !text[..at].ends_with(continues) && !text[at + id.len()..].starts_with(continues);
+        let places = text.match_indices(id).map(|(at, _)| at);
+        places.filter(move |at| id.len() >= DISTINCT_ID_BYTES_MIN || (!id.is_empty() && is_word(*at)))
+    }
+
     /// The path of the first field of `document` that has one of her ids or addresses in its name or its value, at any depth.
     pub fn named_at(&self, document: &RawDocument) -> Option<String> {
         document.iter().flatten().find_map(|(name, value)| match self.is_in(name.as_str()) {
@@ -52,7 +61,7 @@ impl Person {
     }
 
     fn is_in(&self, text: &str) -> bool {
-        self.ids.iter().any(|id| has_id(text, id))
+        self.ids.iter().any(|id| text.contains(id.as_str()) && Self::places_of(id, text).next().is_some())
             || (self.has_addresses() && (self.has_email_in(text) || self.has_phone_in(text)))
     }
 
@@ -102,18 +111,6 @@ impl Person {
             false
         })
     }
-}
-
-/// A short id, such as `dev-ann`, must not be part of a longer word, such as `dev-anna` or `dev-ann-2`.
-fn has_id(text: &str, id: &str) -> bool {
-    if id.len() >= DISTINCT_ID_BYTES_MIN {
-        return text.contains(id);
-    }
-    let continues = |c: char| c.is_alphanumeric() || c == '-';
-    !id.is_empty()
-        && text
-            .match_indices(id)
-            .any(|(at, _)| !text[..at].ends_with(continues) && !text[at + id.len()..].starts_with(continues))
 }
 
 #[cfg(test)]

@@ -96,9 +96,16 @@ impl UserAddresses for Rpc {
         let user = self.auth.resolve_user(&scope, &asked.user).await;
         let uid = user.map_err(status_of)?.uid;
         if asked.remove
-            && call.outside_restore(self.auth.remove_link(&scope, &uid, &asked.address)).await.map_err(status_of)?
+            && call
+                .outside_restore(self.auth.remove_link(&scope, &uid, &asked.address, asked.leave_data))
+                .await
+                .map_err(status_of)?
         {
-            let act = Act::new("user.remove_address", &uid).with("link");
+            let act = Act::new("user.remove_address", &uid).with(if asked.leave_data {
+                "link, leaving data"
+            } else {
+                "link"
+            });
             call.audit(act).await;
             return self.list(&scope, uid).await;
         }

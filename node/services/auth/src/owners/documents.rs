@@ -30,16 +30,26 @@ pub async fn move_documents(store: &SystemStore, scope: &Scope, moves: &Moves) -
     if moves.is_empty() {
         return Ok(0);
     }
-    let files = BTreeSet::from([OWNER.to_owned()]);
-    let mut refused = move_in(store, scope, FILES, &files, moves).await?;
+    let mut refused = 0;
+    for (collection, fields) in known_fields(store, scope).await? {
+        refused += move_in(store, scope, &collection, &fields, moves).await?;
+    }
+    Ok(refused)
+}
+
+/// The collection of files and those of the app, each with the fields that a move changes.
+pub(super) async fn known_fields(
+    store: &SystemStore,
+    scope: &Scope,
+) -> Result<Vec<(String, BTreeSet<String>)>, Failure> {
+    let mut known = vec![(FILES.to_owned(), BTreeSet::from([OWNER.to_owned()]))];
     for description in described(store, scope, Op::ListCollections).await? {
         let collection = description.get_str("name").map_err(malformed)?;
         if !is_system(collection) {
-            let fields = openid_fields(store, scope, collection).await?;
-            refused += move_in(store, scope, collection, &fields, moves).await?;
+            known.push((collection.to_owned(), openid_fields(store, scope, collection).await?));
         }
     }
-    Ok(refused)
+    Ok(known)
 }
 
 /// Nothing if `op` names a collection that was dropped meanwhile.

@@ -314,3 +314,70 @@ async fn the_next_user_of_an_openid_gains_nothing_of_one_who_has_lost_the_link()
     let alice = shop.auth.end_user(&shop.at(), &shop.alice.access_token).await.unwrap();
     assert_eq!(alice.openid, uid);
 }
+
+#[tokio::test]
+async fn an_unlink_is_refused_while_the_next_user_would_get_anything() {
+    let shop = Shop::new().await;
+    let (auth, uid) = (&shop.auth, shop.alice.sub.as_str());
+    shop.link().await;
+    let union = Identity::Unionid { appid: "wx1".to_owned(), unionid: "u-1".to_owned() };
+    assert!(auth.claim(&shop.at(), &union, uid).await.unwrap());
+    shop.add("orders", doc! { "_id": 1, "_openid": OPENID, "openid": ["o-12", OPENID], "seller": "o-12" }).await;
+    for (collection, document, named) in [
+        ("carts", doc! { "_id": OPENID, "_openid": OPENID }, r#"`_id` of the document "o-1" in `carts`"#),
+        (FILES, doc! { "_id": "faces/o-1.png", "_openid": OPENID }, r#"the file "faces/o-1.png""#),
+        ("parcels", doc! { "_id": 2, "to": [{ "buyer": OPENID }] }, "`to.buyer` of the document 2 in `parcels`"),
+        ("members", doc! { "_id": 3, "openid": "u-1" }, "`openid` of the document 3 in `members`"),
+    ] {
+        shop.add(collection, document).await;
+        let refused = auth.remove_link(&shop.at(), uid, "wechat:wx1:o-1", false).await.unwrap_err();
+        assert_eq!(refused.reason, Reason::FailedPrecondition);
+        assert!(refused.message.contains(&format!(": {named};")), "{}", refused.message);
+        assert_eq!(shop.owners("orders"), [OPENID]);
+        auth.store.remove(&shop.at(), collection, doc! {}, true).await.unwrap();
+    }
+    assert!(auth.remove_link(&shop.at(), uid, "wechat:wx1:o-1", false).await.unwrap());
+    assert_eq!(shop.owners("orders"), [uid]);
+
+    shop.link().await;
+    shop.add("carts", doc! { "_id": OPENID, "_openid": OPENID }).await;
+    assert!(auth.remove_link(&shop.at(), uid, "wechat:wx1:o-1", true).await.unwrap());
+    assert_eq!(shop.owners("carts"), [uid]);
+}
+
+#[tokio::test]
+async fn restored_data_keeps_an_unlinked_openid_nowhere_and_loses_nothing() {
+    let shop = Shop::new().await;
+    let cart = |me: &str| {
+        doc! { "_id": me, "_openid": me, "likes": { me: true }, "faces": [format!("faces/{me}.png"), "o-12"] }
+    };
+    shop.add("carts", cart(OPENID)).await;
+    shop.add(FILES, doc! { "_id": "faces/o-1.png", "_openid": OPENID }).await;
+    shop.add("wishes", doc! { "_id": OPENID, "item": "tea" }).await;
+    shop.add("wishes", doc! { "_id": "ann", "item": "rice" }).await;
+
+    let (store, scope) = shop.auth.store.common(&shop.at());
+    let moves = Moves::from([(OPENID.to_owned(), "ann".to_owned())]);
+    assert_eq!(separate_documents(&store, &scope, &moves).await.unwrap(), 0);
+    assert_eq!(shop.fixture.documents(ENV, "carts"), [cart("ann")]);
+    assert_eq!(shop.fixture.documents(ENV, FILES), [doc! { "_id": "faces/ann.png", "_openid": "ann" }]);
+    let wishes = shop.fixture.documents(ENV, "wishes");
+    let items: Vec<&str> = wishes.iter().map(|one| one.get_str("item").unwrap()).collect();
+    assert_eq!(items, ["rice", "tea"]);
+    assert!(wishes[1].get_str("_id").unwrap().starts_with("ann-"));
+}
+
+#[tokio::test]
+async fn a_unionid_is_known_after_its_user_is_deleted_until_another_has_it() {
+    let shop = Shop::new().await;
+    let (auth, scope, uid) = (&shop.auth, shop.at(), shop.alice.sub.as_str());
+    let union = Identity::Unionid { appid: "wx1".to_owned(), unionid: "u-1".to_owned() };
+    assert!(auth.claim(&scope, &union, uid).await.unwrap());
+    let subject = auth.subject_of(&scope, &auth.require_user(&scope, uid).await.unwrap()).await.unwrap();
+    assert_eq!(auth.unionids_of(&scope, &subject).await.unwrap(), ["u-1"]);
+    auth.delete_user(&scope, uid).await.unwrap();
+    assert_eq!(auth.unionids_of(&scope, &subject).await.unwrap(), ["u-1"]);
+    let bobby = auth.newcomer(ENV, "bobby").await.sub;
+    assert!(auth.claim(&scope, &union, &bobby).await.unwrap());
+    assert!(auth.unionids_of(&scope, &subject).await.unwrap().is_empty());
+}

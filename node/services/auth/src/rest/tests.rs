@@ -339,6 +339,10 @@ async fn wechat_is_linked_to_a_user_and_taken_away_again() {
     let caller = client.auth.end_user(&client.auth.at(ENV), token(&signed_in)).await.unwrap();
     assert_ne!(json!(caller.openid), alice["sub"], "its `_openid` is now that of WeChat");
     let unbind = "/v1/user/provider/wx1";
+    let cart = bson::doc! { "_id": &caller.openid };
+    assert!(client.auth.store.insert(&client.auth.at(ENV), "carts", &cart).await.unwrap());
+    refused(&client.call("DELETE", unbind, Some(token(&alice)), "").await, 400, "failed_precondition", 9);
+    client.auth.store.remove(&client.auth.at(ENV), "carts", cart, false).await.unwrap();
     let done = client.call("DELETE", unbind, Some(token(&alice)), "").await;
     assert_eq!(done, (StatusCode::OK, json!({})));
     let ended = client.call("GET", "/v1/user/me", Some(token(&signed_in)), "").await;

@@ -8,7 +8,7 @@ mod heirs;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bson::{Bson, Document, doc, rawdoc};
-use yunbase_auth::owners::{MOVE_PREFIX, Moves, PendingMove, move_documents};
+use yunbase_auth::owners::{MOVE_PREFIX, Moves, PendingMove, move_documents, separate_documents};
 use yunbase_auth::records::{IDENTITIES, USERS};
 use yunbase_base::call::{Failure, LoginType, Retry};
 use yunbase_base::clock::now_ms;
@@ -38,6 +38,8 @@ enum Fate {
 struct Account {
     record: Document,
     fate: Fate,
+    /// The unionid in the record, if the user no longer has it.
+    lost_unionid: Option<String>,
     is_changed: bool,
 }
 
@@ -197,7 +199,9 @@ impl Reconciliation<'_> {
                 (None, Some(_)) => Fate::Unlinked,
                 (None, None) => Fate::Unknown,
             };
-            let account = Account { record, fate, is_changed: is_unlinked };
+            let is_lost = |unionid: &&str| existing.is_none_or(|user| text(user, "unionid") != *unionid);
+            let lost_unionid = record.get_str("unionid").ok().filter(is_lost).map(str::to_owned);
+            let account = Account { record, fate, lost_unionid, is_changed: is_unlinked };
             accounts.insert(uid, account);
         }
         Ok(accounts)
@@ -219,6 +223,7 @@ impl Reconciliation<'_> {
             };
             if !account.is_succeeded() && !kept.contains(&openid) {
                 moves.insert(openid.clone(), uid.clone());
+                moves.extend(account.lost_unionid.take().map(|unionid| (unionid, uid.clone())));
             }
             if !matches!(account.fate, Fate::Exists(_)) {
                 account.record.remove("unionid");
@@ -233,7 +238,13 @@ impl Reconciliation<'_> {
 
     /// Fails if a document stays under its openid.
     async fn move_from_openids(&self, moves: &Moves) -> Result<(), Failure> {
-        let refused = self.move_in_area(moves).await?;
+        if moves.is_empty() {
+            return Ok(());
+        }
+        // Fails if another restore has taken over the area.
+        self.cluster.write(self.area, None, vec![self.area.claim()]).await?;
+        let store = self.cluster.documents();
+        let refused = Box::pin(separate_documents(&store, &self.area.scope, moves)).await?;
         if refused > 0 {
             let message = format!(
                 "a unique index or a schema keeps {refused} restored documents under an openid that their owner has unlinked since; see the server log for the collection, and choose another moment"
@@ -278,17 +289,17 @@ impl Reconciliation<'_> {
             let unfinished = self.find_all(&self.area.scope, IDENTITIES, "_id", ids).await?;
             moves.retain(|uid, _| unfinished.iter().any(|one| text(one, "uid") == uid.as_str()));
         }
-        self.move_in_area(&moves).await.map(drop)
+        self.move_in_area(&moves).await
     }
 
-    async fn move_in_area(&self, moves: &Moves) -> Result<u64, Failure> {
+    async fn move_in_area(&self, moves: &Moves) -> Result<(), Failure> {
         if moves.is_empty() {
-            return Ok(0);
+            return Ok(());
         }
         // Fails if another restore has taken over the area.
         self.cluster.write(self.area, None, vec![self.area.claim()]).await?;
         let store = self.cluster.documents();
-        Box::pin(move_documents(&store, &self.area.scope, moves)).await
+        Box::pin(move_documents(&store, &self.area.scope, moves)).await.map(drop)
     }
 
     /// Writes `writes` and then the changed users. Their restored sessions get the same `_openid`.

@@ -33,9 +33,18 @@ impl Erasure {
         self.address_hashes.dedup();
     }
 
+    /// Once the person is erased, drops what only the search needs, unless a restore must repeat that.
+    pub fn forget_search(&mut self) {
+        if self.remove.is_empty() {
+            self.address_hashes.clear();
+            self.unionids.clear();
+        }
+    }
+
     pub(super) fn person(&self) -> Person {
         Person {
-            ids: [&self.subject.owners[..], &self.subject.uids[..], &self.address_hashes[..]].concat(),
+            ids: [&self.subject.owners[..], &self.subject.uids[..], &self.unionids[..], &self.address_hashes[..]]
+                .concat(),
             owner_fields: vec!["_openid".to_owned()],
         }
     }
