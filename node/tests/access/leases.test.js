@@ -13,6 +13,7 @@ const { field } = require('./client');
 const { cleanups } = require('../clients/mini-program/client-phone');
 const { Site } = require('../lib/operator');
 const { scratch, write } = require('../lib/programs');
+const { viewPath } = require('../lib/views');
 
 const site = new Site(21700);
 const { env, secretId, secretKey } = site;
@@ -87,8 +88,8 @@ async function uploadUrl(token, inEnv = env) {
 }
 
 async function viewUrl(token) {
-  const { data } = await post(`/web?env=${env}`, { action: 'storage.getViewToken', env, access_token: token });
-  return async () => (await fetch(`${site.url}/storage/${env}/shared.txt?viewer=${data.token}`)).status;
+  const { data } = await post(`/web?env=${env}`, { action: 'storage.getViewToken', signs: true, env, access_token: token });
+  return async () => (await fetch(site.url + viewPath(env, 'shared.txt', data))).status;
 }
 
 /** Opens the socket of watches. */
@@ -519,7 +520,7 @@ test('no shared cache may keep a response that needed credentials or an expiring
   const body = Buffer.from('iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==', 'base64');
   await fetch(site.url + object, { method: 'POST', body, headers: { ...headers, 'cache-control': 'public, max-age=60, s-maxage=600' } });
   const signed = (await site.cli('storage', 'url', ':dot.png', '--life', '1h')).trim();
-  const { data } = await post(`/web?env=${env}`, { action: 'storage.getViewToken', env, access_token: token });
+  const { data } = await post(`/web?env=${env}`, { action: 'storage.getViewToken', signs: true, env, access_token: token });
   const PRIVATE = 'private, max-age=60';
   for (const [url, sent, status, caching] of [
     [object, headers, 200, PRIVATE],
@@ -529,7 +530,7 @@ test('no shared cache may keep a response that needed credentials or an expiring
     [object, {}, 401, 'no-store'],
     [signed, {}, 200, PRIVATE],
     [`${signed}&imageMogr2/thumbnail/2x`, {}, 200, PRIVATE],
-    [`/storage/${env}/dot.png?viewer=${data.token}`, {}, 200, PRIVATE],
+    [viewPath(env, 'dot.png', data), {}, 200, PRIVATE],
     [`/storage/${env}/dot.png`, {}, 403, 'no-store'],
     ['/v1/cloudrun/outside/cached', headers, 200, PRIVATE],
     [`/http/${env}/web/cached`, headers, 200, PRIVATE],

@@ -118,7 +118,7 @@ const spareUser = async (caller) => (caller.account?.sub && caller.another ? cal
 const spareOperator = async (caller) => (caller.account?.operator && caller.another ? caller.another() : caller);
 
 /** An action on `/web` in the environment that the caller belongs to. @type {typeof web} */
-const inOwnEnvironment = (caller, action) => web(caller, action, { env: caller.token === clusterKey.token ? ENV : undefined });
+const inOwnEnvironment = (caller, action, members) => web(caller, action, { env: caller.token === clusterKey.token ? ENV : undefined, ...members });
 
 async function startServers() {
   const upstream = http.createServer(async (request, response) => {

@@ -8,6 +8,7 @@ const test = require('node:test');
 
 const PUBLIC_URL = 'https://api.example.test';
 require('../clients/js/own-cluster')({ portOffset: 800, env: { YUNBASE_PUBLIC_URL: `${PUBLIC_URL}/` } });
+const { viewPath } = require('../lib/views');
 const { ANEW, call, cli, collection, deploy, dev, eventually, refusal, rows } = require('./harness');
 
 const OLD_ENV = 'cloud1-old';
@@ -146,13 +147,22 @@ test('a view token reads what its user may read, until the user signs out, and i
   const { data: upload } = await web(owner, 'storage.getUploadMetadata', { path: 'mine.txt' });
   const stored = await fetch(upload.url.replace(PUBLIC_URL, dev.http[0]), { method: 'PUT', headers: { authorization: upload.authorization }, body: 'mine' });
   assert.equal(stored.status, 200);
-  const viewToken = async (token) => (await web(token, 'storage.getViewToken')).data.token;
-  const status = async (viewer) => (await get(`/storage/${dev.env}/mine.txt?viewer=${viewer}`)).status;
+  const viewToken = async (token, signs = true) => (await web(token, 'storage.getViewToken', { signs })).data;
+  const status = async (grant) => (await get(viewPath(dev.env, 'mine.txt', grant))).status;
 
   const viewer = await viewToken(owner);
   assert.equal(await status(viewer), 200);
-  for (const refused of [await viewToken(other), owner, viewer.slice(1), '']) assert.equal(await status(refused), 403);
-  assert.ok((await web(viewer, 'storage.getViewToken')).code);
+  assert.equal(await status(await viewToken(other)), 403);
+  for (const token of [owner, viewer.token.slice(1), '']) assert.equal(await status({ ...viewer, token }), 403);
+  assert.ok((await web(viewer.token, 'storage.getViewToken')).code);
+
+  // A client that signs no paths puts all of its right into each URL.
+  const unsigned = await viewToken(owner, false);
+  assert.equal(await status(unsigned), 403);
+  cli('rules', 'set', '_sys.files', 'readonly');
+  assert.equal(await status(unsigned), 200);
+  cli('rules', 'set', '_sys.files', 'private');
+
   await post(dev.http[2], `/auth/v1/user/signout?client_id=${dev.env}`, {}, { authorization: `Bearer ${owner}` });
   assert.equal(await status(viewer), 403);
 });

@@ -46,10 +46,30 @@ pub struct Viewer {
 
 /// View tokens are signed for this in place of an environment, so that none is ever a valid URL signature.
 const VIEWERS: &str = ":viewers";
+/// Likewise for the view tokens that open only what every user may read.
+const COMMON_VIEWERS: &str = ":common-viewers";
 /// Likewise for the view tokens that open a file only together with the signature of its path.
 const KEYED_VIEWERS: &str = ":keyed-viewers";
 /// Likewise for the keys of those tokens. Nothing is signed for this, because a signature would reveal half of a key.
 const VIEWER_KEYS: &str = ":viewer-keys";
+
+/// Which files a view token opens.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reach {
+    /// Those that its user may read.
+    User,
+    /// Those that every user may read.
+    Common,
+}
+
+impl Reach {
+    fn label(self) -> &'static str {
+        match self {
+            Self::User => VIEWERS,
+            Self::Common => COMMON_VIEWERS,
+        }
+    }
+}
 
 /// What the right to write depends on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -102,14 +122,17 @@ impl Links {
     }
 
     /// A view token that needs no signature; `None` until the node knows its cluster.
-    pub fn issue_viewer(&self, viewer: &Viewer) -> Option<String> {
+    pub(crate) fn issue_viewer(&self, viewer: &Viewer, reach: Reach) -> Option<String> {
         let payload = serde_json::to_vec(viewer).ok()?;
-        self.seal.seal(Kind::Download, VIEWERS, &payload)
+        self.seal.seal(Kind::Download, reach.label(), &payload)
     }
 
-    /// The content of a view token that any node has issued. The caller must check whether it has expired.
-    pub fn open_viewer(&self, token: &str) -> Option<Viewer> {
-        serde_json::from_slice(&self.seal.open(Kind::Download, VIEWERS, token)?).ok()
+    /// The content of such a token that any node has issued. The caller must check whether it has expired.
+    pub(crate) fn open_viewer(&self, token: &str) -> Option<(Viewer, Reach)> {
+        [Reach::Common, Reach::User].into_iter().find_map(|reach| {
+            let payload = self.seal.open(Kind::Download, reach.label(), token)?;
+            Some((serde_json::from_slice(&payload).ok()?, reach))
+        })
     }
 
     /// A text that allows one file to be written; `None` until the node knows its cluster.

@@ -11,10 +11,10 @@ use yunbase_base::call::{EndUser, LoginType};
 use yunbase_base::collections::FILES;
 use yunbase_base::system_store::Scope;
 
-use crate::error::StorageResult;
+use crate::error::{StorageError, StorageResult};
 use crate::file_service::FileService;
 use crate::lasting::{LastingLinks, VerifiedLink};
-use crate::links::Viewer;
+use crate::links::{Reach, Viewer};
 use crate::metadata::ACL;
 use crate::path::FilePath;
 use crate::record::FileRecord;
@@ -33,6 +33,11 @@ pub(crate) const SIGNATURE_DIGITS: usize = 32;
 const PRIVATE_FILES_MAX: usize = 32;
 /// Nodes below this feature level refuse view tokens that have a key.
 const KEYED_TOKEN_LEVEL: u32 = 6;
+
+pub(crate) const NEEDS_SIGNING_CLIENT: &str = "this needs a view token that signs each path; replace wx-cloud.js and wx-cloud.wxs in the app, or pass `signs` to storage.getViewToken";
+
+/// A view token and its key, if it has one.
+pub type ViewToken = (String, Option<Vec<u32>>);
 
 /// What a client needs to make view links.
 #[non_exhaustive]
@@ -63,12 +68,19 @@ pub async fn hosted_query(service: &FileService, scope: &Scope, record: &FileRec
 }
 
 /// A view token, and the key that its holder must sign paths with if it has one. `None` until the node knows its cluster.
-pub fn view_token(service: &FileService, viewer: &Viewer, signs_paths: bool) -> Option<(String, Option<Vec<u32>>)> {
-    if !signs_paths || service.files.inner().map.lifecycle().level() < KEYED_TOKEN_LEVEL {
-        return Some((service.links.issue_viewer(viewer)?, None));
-    }
-    let (token, key) = service.links.issue_keyed_viewer(viewer)?;
-    Some((token, Some(words_of(&key))))
+///
+/// Whoever gets a URL has its token. One without a key therefore opens only what a stranger could read by signing in.
+pub fn view_token(service: &FileService, viewer: &Viewer, signs_paths: bool) -> StorageResult<Option<ViewToken>> {
+    let reach = if service.files.inner().map.lifecycle().level() < KEYED_TOKEN_LEVEL {
+        Reach::User
+    } else if signs_paths {
+        return Ok(service.links.issue_keyed_viewer(viewer).map(|(token, key)| (token, Some(words_of(&key)))));
+    } else if matches!(viewer.user.login_type, LoginType::Wechat | LoginType::Anonymous) {
+        Reach::Common
+    } else {
+        return Err(StorageError::Denied(NEEDS_SIGNING_CLIENT.to_owned()));
+    };
+    Ok(service.links.issue_viewer(viewer, reach).map(|token| (token, None)))
 }
 
 fn words_of(key: &[u8; 32]) -> Vec<u32> {

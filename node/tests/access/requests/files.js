@@ -1,6 +1,7 @@
 'use strict';
 // The requests for files on the HTTP port: the actions of `/admin` and `/web`, `/v1/storages`, and the URLs that they give out.
 
+const { viewPath } = require('../../lib/views');
 const { until } = require('../../lib/wait');
 const { ENV, admin, form, get, post, send, web } = require('../client');
 const { must } = require('../outcome');
@@ -30,11 +31,14 @@ for (const [route, act] of /** @type {const} */ ([['/admin', admin], ['/web', we
   add('batchCopyFile', () => ({ file_list: [copy()] }));
   add('getFileAuthority', () => ({ file_list: [{ type: 'READ', path: 'id.gif' }], openId: OPENID }));
   // A key gets past authorization, and is then told to use a signed URL.
-  add('getViewToken', () => ({}), { fails: /view tokens are for end users/ });
+  add('getViewToken', () => ({ signs: true }), { fails: /view tokens are for end users/ });
 }
 
-/** @param {Caller} caller */
-const viewToken = async (caller) => (await inOwnEnvironment(caller, 'storage.getViewToken')).json.data?.token ?? caller.token;
+/** A caller that gets no view token tries its credential. @param {Caller} caller @param {string} name */
+async function viewUrl(caller, name) {
+  const grant = (await inOwnEnvironment(caller, 'storage.getViewToken', { signs: true })).json.data;
+  return grant?.token ? viewPath(ENV, name, grant) : `/storage/${ENV}/${name}?viewer=${grant?.token ?? caller.token}`;
+}
 /** @type {(caller: Caller) => Promise<{url: string, token: string}>} */
 const uploadUrl = async (caller) => (await must(web(caller, 'storage.getUploadMetadata', { path: newName() }))).data;
 /** @type {(caller: Caller, upload: {url: string, token: string}) => ReturnType<send>} */
@@ -106,12 +110,12 @@ const others = {
     shows,
     control: `${STORAGE}, a lasting link`,
   },
-  [`${STORAGE}, the caller's view token`]: { send: async (caller) => get(caller, `/storage/${ENV}/id.gif?viewer=${await viewToken(caller)}`), shows },
+  [`${STORAGE}, the caller's view token`]: { send: async (caller) => get(caller, await viewUrl(caller, 'id.gif')), shows },
   [`${STORAGE}, the view token of a user disabled since`]: {
     async prepare() {
       const [user, name] = [await newWechatUser(), newName()];
       await must(post(user, storages(`object/${ENV}/${name}`), 'new', { 'cache-control': 'max-age=3600' }));
-      return { user, url: `/storage/${ENV}/${name}?viewer=${await viewToken(user)}` };
+      return { user, url: await viewUrl(user, name) };
     },
     send: (caller, { url }) => get(caller, url),
     revoke: ({ user }) => disable(user),

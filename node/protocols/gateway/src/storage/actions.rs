@@ -78,7 +78,7 @@ async fn view_token(calls: &FileCalls<'_>, params: &Params<'_>) -> Result<Value,
     let signs_paths = params.flag("signs")?.unwrap_or(false);
     let (token, token_key) = match is_public {
         true => (String::new(), None),
-        false => sharing::view_token(calls.door, &viewer, signs_paths).ok_or_else(super::no_files)?,
+        false => sharing::view_token(calls.door, &viewer, signs_paths)?.ok_or_else(super::no_files)?,
     };
     let aliases = calls.keys.aliases_of(env);
     let mut grant = json!({ "env": env, "aliases": aliases, "token": token, "expiresIn": VIEW_TOKEN_LIFE_S });

@@ -26,6 +26,7 @@ use crate::error::{StorageError, StorageResult};
 use crate::files::FileBody;
 use crate::issuers::{self, Issuer};
 use crate::lasting::{self, LastingLinks, VerifiedLink};
+use crate::links::Reach;
 use crate::path::FilePath;
 use crate::reader::Reader;
 use crate::record::FileRecord;
@@ -53,10 +54,11 @@ pub(super) async fn serve(state: &TransferState, place: &Place, parts: &Parts) -
     let (scope, service) = (&place.scope, &state.door);
     let first_reading = || FilePath::parse(place.readings.first().map_or("", String::as_str));
     let (user, link);
+    let mut reach = Reach::User;
     let is_link = query.link.is_some() || query.view.is_some();
     let (reader, path) = match (&query.viewer, &query.signature, is_link) {
         (Some(token), _, _) => {
-            user = viewer(state, place, token, query.view.as_deref()).await?;
+            (user, reach) = viewer(state, place, token, query.view.as_deref()).await?;
             (Reader::User(&service.access, &user), first_reading()?)
         }
         (None, Some(signature), _) => {
@@ -74,6 +76,9 @@ pub(super) async fn serve(state: &TransferState, place: &Place, parts: &Parts) -
         }
     };
     let record = reader.open(&service.files, scope, &path).await?;
+    if reach == Reach::Common {
+        Box::pin(require_common(state, place, &record)).await?;
+    }
     if query.viewer.is_some()
         && let Some(redirect) = Box::pin(redirect_to_host(state, place, parts, &record)).await
     {
@@ -101,6 +106,16 @@ pub(super) async fn serve(state: &TransferState, place: &Place, parts: &Parts) -
         response.headers_mut().insert(header::CACHE_CONTROL, policy);
     }
     Ok(response)
+}
+
+/// Refuses a file that not every user may read.
+async fn require_common(state: &TransferState, place: &Place, record: &FileRecord) -> StorageResult<()> {
+    let (access, scope) = (&state.door.access, &place.scope);
+    let rules = access.rules(scope).await?;
+    match access.is_for_everyone(scope, &rules, record).await? {
+        true => Ok(()),
+        false => Err(StorageError::Denied(sharing::NEEDS_SIGNING_CLIENT.to_owned())),
+    }
 }
 
 /// Sends the holder of a view token to the environment's host for files, if every user may read `record`. On any failure
@@ -238,19 +253,24 @@ impl Query {
 }
 
 /// The user of a view token, who is still signed in. A token that has a key needs the `signature` of the path.
-async fn viewer(state: &TransferState, place: &Place, token: &str, signature: Option<&str>) -> StorageResult<EndUser> {
+async fn viewer(
+    state: &TransferState,
+    place: &Place,
+    token: &str,
+    signature: Option<&str>,
+) -> StorageResult<(EndUser, Reach)> {
     let (env, links) = (&place.scope.env, &state.door.links);
     let path = place.readings.first().map_or("", String::as_str);
     let viewer = signature.and_then(|signature| links.open_keyed_viewer(token, path, signature));
-    let viewer = viewer.or_else(|| links.open_viewer(token));
-    let viewer = viewer.filter(|viewer| viewer.env == *env && viewer.until_s >= state.now_s());
-    let viewer = viewer.ok_or_else(|| {
+    let viewer = viewer.map(|viewer| (viewer, Reach::User)).or_else(|| links.open_viewer(token));
+    let viewer = viewer.filter(|(viewer, _)| viewer.env == *env && viewer.until_s >= state.now_s());
+    let (viewer, reach) = viewer.ok_or_else(|| {
         StorageError::Denied(
             "the view token is invalid, expired or not signed for this file; request a new one".to_owned(),
         )
     })?;
     issuers::check(&state.door, env, Issuer::Viewer(&viewer.user)).await?;
-    Ok(viewer.user)
+    Ok((viewer.user, reach))
 }
 
 /// A lasting link or a view link, and its path.
