@@ -68,6 +68,8 @@ impl From<tonic::Status> for CliError {
             // What could lock everybody out is unsafe, rather than a conflict.
             _ if FailureKind::from_json(kind_json(&status)) == Some(FailureKind::LastOwner) => Exit::Unsafe,
             _ if FailureKind::from_json(kind_json(&status)) == Some(FailureKind::SplitsPayments) => Exit::Unsafe,
+            // The same exit as when the SDK reports this code.
+            _ if code == Some(ErrorCode::DatabaseRequestFailed) => Exit::Failed,
             Code::FailedPrecondition if status.metadata().get(REASON).is_some_and(is_unsafe) => Exit::Unsafe,
             Code::Unauthenticated | Code::PermissionDenied => Exit::Auth,
             Code::NotFound => Exit::NotFound,

@@ -14,7 +14,13 @@ pub fn status_of(failure: Failure, request_id: &str) -> Status {
         _ if failure.kind() == Some(&FailureKind::SplitsPayments) => Code::FailedPrecondition,
         Some(ErrorCode::InvalidParam | ErrorCode::DatabaseInvalidOperrator) => Code::InvalidArgument,
         Some(ErrorCode::InvalidEnv | ErrorCode::DatabaseCollectionNotExist | ErrorCode::PathNotFound) => Code::NotFound,
-        Some(ErrorCode::ObjectAlreadyExist | ErrorCode::DatabaseCollectionAlreadyExist) => Code::AlreadyExists,
+        Some(
+            ErrorCode::ObjectAlreadyExist
+            | ErrorCode::DatabaseCollectionAlreadyExist
+            | ErrorCode::DatabaseDuplicateWrite,
+        ) => Code::AlreadyExists,
+        // The request does not suit the stored data, as `$inc` does not suit text. The database's own faults are `SYS_ERR`.
+        Some(ErrorCode::DatabaseRequestFailed) => Code::FailedPrecondition,
         Some(ErrorCode::TriggersUndecided | ErrorCode::DatabaseCollectionInUse) => Code::FailedPrecondition,
         Some(ErrorCode::InvalidAccessToken | ErrorCode::AccessTokenExpired) => Code::Unauthenticated,
         Some(
@@ -25,6 +31,7 @@ pub fn status_of(failure: Failure, request_id: &str) -> Status {
             | ErrorCode::ExceedRatelimit
             | ErrorCode::ExceedRequestSizeLimit
             | ErrorCode::ExceedConcurrentRequestLimit
+            | ErrorCode::DatabaseCollectionExceedLimit
             | ErrorCode::ResourceInsufficient,
         ) => Code::ResourceExhausted,
         Some(ErrorCode::ServerTimeout | ErrorCode::ResourceNotInitial | ErrorCode::WatchInterrupted) => {
@@ -45,5 +52,22 @@ pub fn with_kind(status: Status, kind: Option<&FailureKind>) -> Status {
     match kind {
         Some(kind) => status::with_kind(status, &kind.to_json()),
         None => status,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_write_that_the_data_refuses_is_no_internal_error() {
+        for (code, class) in [
+            (ErrorCode::DatabaseRequestFailed, Code::FailedPrecondition),
+            (ErrorCode::DatabaseDuplicateWrite, Code::AlreadyExists),
+            (ErrorCode::DatabaseCollectionExceedLimit, Code::ResourceExhausted),
+            (ErrorCode::SysErr, Code::Internal),
+        ] {
+            assert_eq!(status_of(Failure::new(code, "refused", Retry::Never), "").code(), class, "{code:?}");
+        }
     }
 }

@@ -33,7 +33,7 @@ test('each selected document is updated once, also when the update changes the f
   await replaceText(dialog.getByRole('textbox'), '{ $inc: { stock: 1 }, sold: true }');
   await expect(apply).toHaveAttribute('aria-disabled', 'true');
   // A document of the last part cannot take the update.
-  allowed.push(/Bulk\/CheckWrite/);
+  allowed.push(/400.*Bulk\/CheckWrite/);
   const last = { collection, filter: { stock: 1 }, sort: { _id: -1 } };
   await call('Data/Execute', { env, update: { ...last, update: { $set: { note: '12.5' } } } });
   await replaceText(dialog.getByRole('textbox'), '{ $inc: { stock: 1, note: 1 } }');
