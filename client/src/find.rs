@@ -36,7 +36,14 @@ use crate::wire;
 /// let found: Vec<Document> = large.stream().try_collect().await?;
 /// assert_eq!(found.len(), 50);
 /// let sorted = numbers.find(doc! {}).sort_by_descending("square").page_documents(7);
-/// assert_eq!(sorted.all().await?.len(), 100);
+/// assert_eq!(sorted.clone().all().await?.len(), 100);
+///
+/// // A write does not shift the pages of a sorted stream.
+/// let mut stream = Box::pin(sorted.stream());
+/// assert_eq!(stream.try_next().await?.as_ref(), many.last());
+/// numbers.insert_one(&doc! {"_id": 100, "square": 10_000}).await?;
+/// let rest: Vec<Document> = stream.try_collect().await?;
+/// assert!(rest.iter().eq(many[..99].iter().rev()));
 /// # Ok(()) }
 /// ```
 #[derive(Debug, Clone)]
@@ -202,14 +209,14 @@ impl<T> Find<T> {
 
     /// The documents as BSON, page by page, at most one page ahead of the reader.
     ///
-    /// Each page is a query of its own: a document that changes meanwhile may show before or after its change.
-    /// A sorted result continues by offset, so concurrent writes can repeat or omit documents; a [`cursor`](Self::cursor) cannot.
+    /// In the order of `_id`, each page is a query of its own: a document that changes meanwhile may show before or after its change.
+    /// A result that is sorted or ordered by distance, and exceeds one page, is read through a [`cursor`](Self::cursor). That stream
+    /// fails if the leader changes, or if a minute passes between two pages.
     pub fn stream_raw(self) -> impl Stream<Item = Result<Bytes>> + Send + use<T>
     where
         T: 'static,
     {
-        let reader = PageReader { find: self, page: VecDeque::new(), ended: false };
-        futures::stream::try_unfold(reader, async |mut reader| {
+        futures::stream::try_unfold(PageReader::new(self), async |mut reader| {
             let document = reader.next().await?;
             Ok(document.map(|document| (document, reader)))
         })
@@ -232,24 +239,13 @@ impl<T: DeserializeOwned> Find<T> {
 
     /// All documents of the result, in memory. Set a [`limit`](Self::limit) when there may be many.
     ///
-    /// A result that is sorted or ordered by distance, and exceeds one page, is read through a [`cursor`](Self::cursor).
+    /// They are read like those of [`stream_raw`](Self::stream_raw).
     pub async fn all(self) -> Result<Vec<T>>
     where
         T: 'static,
     {
-        let (skip, limit, is_from_start) = (self.skip, self.limit, self.after.is_empty());
-        let mut reader = PageReader { find: self, page: VecDeque::new(), ended: false };
+        let mut reader = PageReader::new(self);
         let mut documents = Vec::new();
-        reader.read_page().await?;
-        if !reader.ended && reader.find.limit != Some(0) && is_from_start && reader.find.continues_by_offset() {
-            // Separate pages would shift under concurrent writes.
-            let mut cursor = Self { skip, limit, after: Bytes::new(), ..reader.find }.cursor()?;
-            let mut pages = Vec::new();
-            while let Some(page) = cursor.page_raw().await? {
-                pages.extend(page);
-            }
-            return pages.iter().map(|document| wire::to_value(document)).collect();
-        }
         while let Some(document) = reader.next().await? {
             documents.push(wire::to_value(&document)?);
         }
@@ -278,35 +274,43 @@ fn has_near(filter: &Document) -> bool {
 /// A result being read.
 struct PageReader<T> {
     find: Find<T>,
+    /// Replaces `find` if the result needs a cursor.
+    cursor: Option<Cursor<T>>,
     page: VecDeque<Bytes>,
     ended: bool,
 }
 
 impl<T> PageReader<T> {
+    fn new(find: Find<T>) -> Self {
+        Self { find, cursor: None, page: VecDeque::new(), ended: false }
+    }
+
     async fn next(&mut self) -> Result<Option<Bytes>> {
-        while self.page.is_empty() && !self.ended && self.find.limit != Some(0) {
+        while self.page.is_empty() && !self.ended {
             self.read_page().await?;
         }
         Ok(self.page.pop_front())
     }
 
     async fn read_page(&mut self) -> Result<()> {
+        if let Some(cursor) = &mut self.cursor {
+            let page = cursor.page_raw().await?;
+            self.ended = page.is_none();
+            self.page = page.unwrap_or_default().into();
+            return Ok(());
+        }
         let found = self.find.raw_page(self.find.page_documents).await?;
         let count = found.documents.len() as u64;
+        let limit = self.find.limit.map(|limit| limit.saturating_sub(count));
         // Stop if the position does not advance, or this loops forever.
-        self.ended = found.next.is_empty() || (count == 0 && found.next == self.find.after);
+        self.ended = found.next.is_empty() || limit == Some(0) || (count == 0 && found.next == self.find.after);
+        if !self.ended && self.find.continues_by_offset() {
+            // Separate pages would shift under concurrent writes, so this page is dropped and the cursor reads it again.
+            self.cursor = Some(self.find.cursor()?);
+            return Ok(());
+        }
         self.page = found.documents.into();
-        if let Some(limit) = &mut self.find.limit {
-            *limit = limit.saturating_sub(count);
-        }
-        if self.find.sort.is_empty() {
-            self.find.skip = 0;
-            self.find.after = found.next;
-        } else {
-            // Positions are in primary key order, so sorted results page by offset.
-            self.find.skip = self.find.skip.saturating_add(count);
-            self.ended |= count == 0;
-        }
+        (self.find.skip, self.find.limit, self.find.after) = (0, limit, found.next);
         Ok(())
     }
 }

@@ -69,9 +69,10 @@ async fn long_results_come_in_pages_and_keep_order_skip_and_limit() {
     let sorted = || cities.find(all()).sort_by_descending("population").page_documents(60).limit(130);
     // Several sorted pages need a cursor, which the fake lacks.
     assert_eq!(sorted().all().await.unwrap_err().code(), "DATABASE_INVALID_OPERRATOR");
-    assert_eq!(sorted().limit(60).all().await.unwrap().len(), 60);
-    let descending = futures::TryStreamExt::try_collect::<Vec<_>>(sorted().stream()).await;
-    assert_eq!(descending.unwrap(), many.iter().rev().take(130).cloned().collect::<Vec<_>>());
+    let first = Box::pin(sorted().stream()).next().await.unwrap();
+    assert_eq!(first.unwrap_err().code(), "DATABASE_INVALID_OPERRATOR");
+    let descending = sorted().limit(60).all().await;
+    assert_eq!(descending.unwrap(), many.iter().rev().take(60).cloned().collect::<Vec<_>>());
 
     let page = cities.find(gte("population", 10)).page_documents(5).page().await.unwrap();
     assert_eq!(page.documents, many[10..15]);
