@@ -17,6 +17,8 @@ use super::{ROW_BYTES_MAX, Refusal};
 
 /// How much text the detection looks at.
 pub(super) const SAMPLE_BYTES: usize = 64 << 10;
+/// The length from which a run of letters counts as a word.
+const WORD_LETTERS: usize = 4;
 /// The codes that the Big5 standard gives to punctuation and to frequently used characters.
 const BIG5_FREQUENT: RangeInclusive<u16> = 0xa140..=0xc67e;
 /// The Hangul syllables of EUC-KR. GB 18030 has frequently used characters at the same codes.
@@ -130,7 +132,7 @@ fn is_assigned_gb18030(sample: &[u8]) -> bool {
     !GB18030.decode_without_bom_handling(sample).0.chars().any(|character| PRIVATE_USE.contains(&character))
 }
 
-/// The refusal for UTF-8 without a byte order mark, if all of it may as well be GB 18030 or Big5.
+/// The refusal for UTF-8 without a byte order mark, if it has no word and is valid GB 18030 or Big5 too.
 pub(super) fn doubt(mut reader: impl BufRead) -> io::Result<Option<Refusal>> {
     let (mut rivals, mut first, mut bytes) = (vec![GB18030, BIG5], None, Vec::new());
     while (&mut reader).take(ROW_BYTES_MAX as u64).read_until(b'\n', &mut bytes)? > 0 {
@@ -139,8 +141,8 @@ pub(super) fn doubt(mut reader: impl BufRead) -> io::Result<Option<Refusal>> {
             let Ok(line) = std::str::from_utf8(&bytes) else {
                 return Ok(None);
             };
-            rivals.retain(|rival| may_be_chinese(line, rival));
-            if rivals.is_empty() {
+            rivals.retain(|rival| rival.decode_without_bom_handling_and_without_replacement(&bytes).is_some());
+            if rivals.is_empty() || has_word(line) {
                 return Ok(None);
             }
             first = first.or_else(|| line.split([',', '\t', '\n']).find(|cell| !cell.is_ascii()).map(str::to_owned));
@@ -160,35 +162,36 @@ pub(super) fn doubt(mut reader: impl BufRead) -> io::Result<Option<Refusal>> {
     }))
 }
 
-/// Whether the bytes of `line` can be Chinese text in `encoding`. They cannot if they are invalid, or if they have a rare
-/// character where UTF-8 has a word or a symbol. The place of a common character proves nothing: `a猫b` has the bytes of `aèb`.
-fn may_be_chinese(line: &str, encoding: Known) -> bool {
-    let Some(chinese) = encoding.decode_without_bom_handling_and_without_replacement(line.as_bytes()) else {
-        return false;
-    };
+/// Whether `line` has text that GB 18030 and Big5 do not form by chance. They form single letters and pairs easily: `3楼` has
+/// the bytes of `3¥`, and `谢谢` those of `лл`.
+fn has_word(line: &str) -> bool {
     let characters: Vec<char> = line.chars().collect();
-    // A single letter is no word, because a name may have a rare character.
-    let is_word = |pair: &[char]| {
-        matches!(
-            pair,
-            ['A'..='Z' | 'a'..='z', 'À'..='ſ']
-                | ['À'..='ſ', 'A'..='Z' | 'a'..='z']
-                | ['Ά'..='ώ', 'Ά'..='ώ']
-                | ['Ѐ'..='џ', 'Ѐ'..='џ']
-                | ['\u{800}'..=char::MAX, '\u{800}'..=char::MAX]
-        )
-    };
-    let is_symbol = |character: &char| matches!(character, '\u{2000}'..='\u{303f}' | '\u{10000}'..);
-    let has_word = characters.windows(2).any(is_word) || characters.iter().any(is_symbol);
-    !has_word || chinese.chars().all(is_in_general_use)
+    let has_three_bytes = |character: &char| character.len_utf8() == 3;
+    let is_punctuation_or_emoji =
+        |character: &char| matches!(character, '\u{2000}'..='\u{303f}' | '\u{1f000}'..='\u{1faff}');
+    characters.iter().any(is_punctuation_or_emoji)
+        || characters.windows(2).any(|pair| pair.iter().all(has_three_bytes))
+        || characters.windows(WORD_LETTERS).any(is_word)
 }
 
-/// Whether `character` is ASCII, a Chinese character or punctuation of GB 2312, or frequently used in Big5.
-fn is_in_general_use(character: char) -> bool {
-    let text = character.to_string();
-    character.is_ascii()
-        || matches!(*GBK.encode(&text).0, [0xa1 | 0xa3 | 0xb0..=0xf7, 0xa1..=0xfe])
-        || matches!(*BIG5.encode(&text).0, [lead, trail] if BIG5_FREQUENT.contains(&u16::from_be_bytes([lead, trail])))
+/// Whether `letters` are spelled like a word of the Latin, Greek or Cyrillic alphabet, and are not all ASCII.
+fn is_word(letters: &[char]) -> bool {
+    let alphabet = |letter: &char| match letter {
+        'A'..='Z' | 'a'..='z' | 'À'..='ſ' => Some("Latin"),
+        'Ά'..='ώ' => Some("Greek"),
+        'Ѐ'..='џ' => Some("Cyrillic"),
+        _ => None,
+    };
+    let [first, .., last] = letters else {
+        return false;
+    };
+    // A Chinese character often follows a Latin name: `Kitty猫` has the bytes of `Kittyè`. That of `é`, 茅, does not.
+    let has_accent = *last == 'é' || !letters[..letters.len() - 1].iter().all(char::is_ascii);
+    has_accent
+        && alphabet(first).is_some()
+        && letters.iter().all(|letter| alphabet(letter) == alphabet(first))
+        && (letters[1..].iter().all(|letter| letter.is_lowercase())
+            || letters.iter().all(|letter| letter.is_uppercase()))
 }
 
 /// Text converted to UTF-8. A byte order mark is converted like any other character.

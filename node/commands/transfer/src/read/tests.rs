@@ -143,7 +143,23 @@ fn korean_is_never_read_as_chinese() {
 
 #[test]
 fn chinese_that_is_valid_utf8_by_chance_needs_its_encoding() {
-    let simplified = ["谢谢", "学校", "女", "3楼", "茅台", "Kitty猫", "a猫b", "M眉ller", "PE膜", "號", "菈", "谢菈"];
+    let simplified = [
+        "谢谢",
+        "学校",
+        "女",
+        "3楼",
+        "茅台",
+        "Kitty猫",
+        "MLB帽",
+        "a猫b",
+        "PE膜",
+        "肖笑笑",
+        "號",
+        "菈",
+        "谢菈",
+        "Amy脩",
+        "窦博",
+    ];
     let cases = simplified.map(|word| (GB18030, word)).into_iter().chain([(BIG5, "簿"), (BIG5, "撣語")]);
     for (encoding, word) in cases {
         let bytes = encoding.encode(&format!("id,note\r\n1,{word}\r\n")).0.into_owned();
@@ -167,11 +183,11 @@ fn no_single_character_of_gbk_or_big5_passes_for_utf8() {
 #[test]
 fn utf8_that_cannot_be_chinese_text_needs_no_option() {
     let late = format!("{}茶", "¥".repeat(encoding::SAMPLE_BYTES));
-    for text in ["谢谢", "你好", "张三", "茶", "😀", "Straße", "École", "Łódź", "Привет", "Αθήνα", &late]
-    {
+    let european = ["José", "Müller", "MÜLLER", "Straße", "École", "Łódź", "Привет", "Αθήνα", "l’eau"];
+    for text in ["谢谢", "你好", "张三", "茶", "😀", &late].into_iter().chain(european) {
         assert_eq!(import(format!("id,note\n1,{text}\n"), "").documents(), [doc! {"id": "1", "note": text}]);
     }
-    assert_eq!(import("name\nJosé\nÉmile\n", "").documents(), [doc! {"name": "José"}, doc! {"name": "Émile"}]);
+    assert_eq!(import("name\nZoë\nJosé\n", "").documents(), [doc! {"name": "Zoë"}, doc! {"name": "José"}]);
 }
 
 #[test]

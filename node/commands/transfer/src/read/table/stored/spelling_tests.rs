@@ -179,8 +179,8 @@ fn numbered_columns_are_said_not_to_become_an_array() {
 
 #[test]
 fn stored_text_decides_the_encoding() {
-    let stored = [doc! {"_id": "a", "name": "José"}];
-    assert_eq!(replaced("_id,name\na,José\n", &stored, ""), stored);
+    let stored = [doc! {"_id": "a", "name": "Zoë"}];
+    assert_eq!(replaced("_id,name\na,Zoë\n", &stored, ""), stored);
     let refusal = import("_id,name\na,лл\n", &stored, Existing::Merge, "").unwrap_err();
     assert_eq!(refusal.code, "encoding_undecided");
 }
