@@ -12,11 +12,15 @@ use std::{fmt, io};
 use bson::{Bson, Document};
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use serde::{Deserialize, Serialize};
+use yunbase_base::clock::now_ms;
+use yunbase_base::ids::document_id;
 
 /// The name of the hidden sheet.
 pub(crate) const SHEET_NAME: &str = "yunbase_base";
 /// The version that is written.
 pub(crate) const VERSION: i32 = 2;
+/// The hexadecimal digits of the time at the start of a salt.
+const TIME_DIGITS: usize = 12;
 
 /// Identifies a collection in its environment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,9 +61,14 @@ impl fmt::Debug for WorkbookKey {
 }
 
 impl WorkbookKey {
-    /// The salt for a new workbook.
+    /// The salt for a new workbook: the time and 80 random bits.
     pub fn new_salt() -> String {
-        hex::encode(rand::random::<[u8; 16]>())
+        document_id(now_ms())
+    }
+
+    /// When the workbook was exported, in milliseconds since 1970.
+    pub(crate) fn exported_ms(&self) -> Option<i64> {
+        i64::from_str_radix(self.salt.get(..TIME_DIGITS)?, 16).ok()
     }
 
     /// The version, the salt, and an empty piece, which tells another environment's workbook from a damaged one.

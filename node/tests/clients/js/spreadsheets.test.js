@@ -69,13 +69,15 @@ for (const conflict of ['merge', 'replace']) {
 
 test('a second merge of a workbook does not add its new row again', async () => {
   const goods = await collection([{ _id: 'z', name: 'green' }]);
-  const [first, second] = ['first', 'second'].map((name) => path.join(folder, `${name}.xlsx`));
+  const [first, second, third] = ['first', 'second', 'third'].map((name) => path.join(folder, `${name}.xlsx`));
   yunbase('db', 'export', goods.collectionName, '-f', first);
-  copyFileSync(first, second);
+  for (const copy of [second, third]) copyFileSync(first, copy);
   const added = { '</sheetData>': '<row r="3"><c r="B3" t="inlineStr"><is><t>new</t></is></c></row></sheetData>' };
   edit(first, added);
   edit(second, { ...added, '>green<': '>white<' });
   for (const file of [first, first, second]) yunbase('db', 'import', goods.collectionName, file, '--conflict', 'merge');
+  edit(third, { ...added, '>new<': '>newer<' });
+  assert.throws(() => yunbase('db', 'import', goods.collectionName, third, '--conflict', 'merge'), /line 3 has no _id.*export again/);
   assert.deepEqual((await all(goods)).map(({ name }) => name), ['new', 'white']);
 });
 

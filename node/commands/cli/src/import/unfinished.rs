@@ -30,21 +30,19 @@ pub(super) struct Unfinished {
     key: String,
     id_seed: String,
     is_stream: bool,
-    /// The input is an edited export, whose record stays for its next merge.
-    is_export: bool,
 }
 
 /// Gives the rows of one input their ids.
 #[derive(Clone, Copy)]
 pub(super) struct SeededIds {
     seed: IdSeed,
-    /// A stream or an edited export is not known by its content, so each of its rows is.
-    is_by_content: bool,
+    /// A stream is not known by its content, so each of its rows is.
+    is_stream: bool,
 }
 
 impl SeededIds {
     pub(super) fn id(self, row: u64, document: &[u8]) -> String {
-        self.seed.id(row, if self.is_by_content { document } else { &[] })
+        self.seed.id(row, if self.is_stream { document } else { &[] })
     }
 }
 
@@ -61,11 +59,10 @@ impl Unrecorded {
         let read = reading.await.unwrap_or_else(|error| Err(std::io::Error::other(error)));
         let key = read.map_err(|error| CliError::failed(format!("cannot read {}: {error}", self.path.display())))?;
         let (collection, key) = (self.collection.clone(), key.finish(&self.findings));
-        let is_export = self.findings.export_id.is_some();
         let request =
             BeginImportRequest { env: self.target.env.clone(), collection: collection.clone(), key: key.clone() };
         match Connection::of_environment(&self.target).await?.begin_import(request).await {
-            Ok(response) => Ok(Some(Unfinished { collection, key, id_seed: response.id_seed, is_stream, is_export })),
+            Ok(response) => Ok(Some(Unfinished { collection, key, id_seed: response.id_seed, is_stream })),
             Err(status) if status.code() == Code::Unimplemented => Ok(None),
             Err(status) => Err(status.into()),
         }
@@ -75,14 +72,11 @@ impl Unrecorded {
 impl Unfinished {
     pub(super) fn ids(&self) -> Result<SeededIds, CliError> {
         let seed = self.id_seed.parse::<IdSeed>().map_err(CliError::failed)?;
-        Ok(SeededIds { seed, is_by_content: self.is_stream || self.is_export })
+        Ok(SeededIds { seed, is_stream: self.is_stream })
     }
 
     /// Forgets the import, so that the same file can be added again on purpose.
     pub(super) async fn finish(self, target: &Environment) -> Result<(), CliError> {
-        if self.is_export {
-            return Ok(());
-        }
         let Self { collection, key, id_seed, .. } = self;
         let request = FinishImportRequest { env: target.env.clone(), collection, key, id_seed };
         Connection::of_environment(target).await?.finish_import(request).await?;

@@ -34,9 +34,6 @@ pub struct Findings {
     pub rows: Option<u64>,
     /// A row without a change must not overwrite a document, because that was created after the table was compared.
     pub inserts_only: bool,
-    /// Identifies the export from which a workbook with a base was edited. Each merge of it continues one import, which never
-    /// finishes, so that its new rows are added once.
-    pub export_id: Option<String>,
     /// What the user should know before the import.
     pub notes: Vec<Message>,
 }
@@ -74,7 +71,6 @@ impl Findings {
             columns: Vec::new(),
             rows: None,
             inserts_only: false,
-            export_id: None,
             notes: Vec::new(),
         }
     }

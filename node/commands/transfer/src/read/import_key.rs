@@ -16,11 +16,7 @@ impl ImportKey {
     }
 
     /// The key in hexadecimal. It includes the choices that decide which row has which number: two sheets of one workbook are two inputs.
-    /// All edits of one export are one input.
     pub fn finish(mut self, findings: &Findings) -> String {
-        if let Some(export_id) = &findings.export_id {
-            self.0.reset().update(export_id.as_bytes());
-        }
         let choices = serde_json::json!([findings.sheet, findings.source, findings.header_row]);
         self.0.update(choices.to_string().as_bytes());
         self.0.finalize().to_hex().to_string()

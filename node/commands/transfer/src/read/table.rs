@@ -40,7 +40,7 @@ use record::{Cell, Record};
 use repeats::{Lines, Repeats};
 use shape::Shape;
 use sheet::Sheet;
-use stored::{Base, Matcher, Pairs, Sample};
+use stored::{Base, Matcher, NewRows, Pairs, Sample};
 use survey::{Context, Reading, Survey};
 
 /// The header is looked for in at most this much text.
@@ -109,6 +109,7 @@ pub(super) struct TablePlan {
     matcher: Option<Arc<Matcher>>,
     /// The lines of the rows that a merge or a replacement skips, because an earlier row is equal.
     repeated: Arc<Lines>,
+    new_rows: Arc<NewRows>,
 }
 
 /// Where the column names are.
@@ -185,6 +186,7 @@ pub(super) fn inspect(
         filler,
         matcher: None,
         repeated: Arc::default(),
+        new_rows: Arc::default(),
     };
     let existing = destination.as_ref().map_or(Existing::Keep, |to| to.existing);
     let sample = destination.map(Sample::read).transpose()?;
@@ -194,7 +196,6 @@ pub(super) fn inspect(
     let mut base = None;
     if let Some(sample) = sample.as_ref().filter(|_| is_sheet && findings.inserts_only) {
         base = Base::read(&text.input, sample, options)?;
-        findings.export_id = base.as_ref().and_then(|base| base.salt.clone());
     }
     if let Some(sample) = sample.filter(|_| has_documents || base.is_some()) {
         plan.root = names::tree(&sample.field_names(&names), options.flat_names)?;
@@ -223,7 +224,7 @@ pub(super) fn inspect(
     plan.readings = readings(&surveys, &context, findings)?;
     let mut repeats = (existing != Existing::Keep).then(|| Repeats::new(options));
     if let Some(matcher) = &plan.matcher {
-        matcher.check(plan.records(text, 0)?, &plan.readings, repeats.as_mut(), findings)?;
+        plan.new_rows = Arc::new(matcher.check(plan.records(text, 0)?, &plan.readings, repeats.as_mut(), findings)?);
     } else if let Some(repeats) = &mut repeats {
         plan.add_ids(text, options, repeats)?;
     }
@@ -503,7 +504,8 @@ impl TableRows {
         } else {
             return Ok(None);
         };
-        if finished.is_ok() && self.plan.repeated.contains(self.record.line) {
+        let is_stored = self.plan.new_rows.get(self.record.line).is_some_and(|row| row.is_stored);
+        if finished.is_ok() && (is_stored || self.plan.repeated.contains(self.record.line)) {
             change = Some(Change::Unchanged);
         }
         let separator = char::from(self.plan.origin.separator().unwrap_or(b','));

@@ -82,7 +82,6 @@ fn read(
     let input = Input::opened(file)?.named(&parameters.name);
     let plan = inspect_for(input, &options, destination)?;
     writeln!(out, "{}", json!({"findings": plan.findings(), "import_key": key.finish(plan.findings())}))?;
-    let is_edited_export = plan.findings().export_id.is_some();
     let mut text = String::new();
     for row in plan.rows(Place::default())?.take(parameters.limit.unwrap_or(usize::MAX)) {
         let row = row?;
@@ -91,8 +90,7 @@ fn read(
         let written = row.document.and_then(|bytes| {
             canonical(&bytes, &mut text)?;
             if let Some(seed) = seed.filter(|_| row.id_bytes.is_none()) {
-                let content: &[u8] = if is_edited_export { &bytes } else { &[] };
-                text.push_str(&format!(r#","new_id":"{}""#, seed.id(number, content)));
+                text.push_str(&format!(r#","new_id":"{}""#, seed.id(number, &[])));
             }
             if let Some(change) = &row.change {
                 write_change(change, &mut text)?;

@@ -17,6 +17,7 @@ mod learn;
 mod lookup;
 mod messages;
 mod moment;
+mod new_rows;
 mod pattern;
 #[cfg(test)]
 mod spelling_tests;
@@ -40,6 +41,7 @@ use ids::IdForms;
 use kinds::Kinds;
 pub(super) use learn::Sample;
 pub(super) use lookup::{Pair, Pairs, key};
+pub(super) use new_rows::NewRows;
 use pattern::Fit;
 
 /// What is known about the fields of a table in its destination.
@@ -180,7 +182,9 @@ impl Matcher {
             let meaning = self.meaning(index, record, stored.as_deref())?;
             values.push(meaning.into_value(record.cell(column.index), &plan.readings[column.index])?);
         }
-        let id = self.id.and_then(|index| values[index].clone());
+        // With `--id-field`, a row without a value there is rejected.
+        let new_row = plan.new_rows.get(record.line).filter(|_| self.columns.len() == plan.readings.len());
+        let id = self.id.and_then(|index| values[index].clone()).or_else(|| new_row.map(|row| row.id().into()));
         let mut document = assemble::row(&plan.root, &mut values, stored.as_deref())?;
         let has_id = id.is_some();
         if let Some(id) = id {

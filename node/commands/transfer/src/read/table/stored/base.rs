@@ -12,6 +12,7 @@ use tempfile::SpooledTempFile;
 use yunbase_docdb_core::value::check_document;
 use yunbase_docdb_core::value::key::encoded;
 
+use super::new_rows::NewIds;
 use super::{Sample, key, messages};
 use crate::base::{Header, SHEET_NAME, VERSION, WorkbookKey};
 use crate::read::bson_rows::{Next, read_document};
@@ -24,8 +25,7 @@ use crate::write::XLSX_DOCUMENTS_MAX;
 /// The documents of an export from the destination.
 pub(in crate::read::table) struct Base {
     pub(super) header: Header,
-    /// `None` in version 1.
-    pub(in crate::read::table) salt: Option<String>,
+    pub(super) new_ids: NewIds,
     documents: Mutex<SpooledTempFile>,
     hasher: RandomState,
     /// Sorted by hash. It takes 24 MiB for a full sheet.
@@ -57,7 +57,12 @@ impl Base {
         let Some(cells) = Cells::open(input, collection)? else {
             return foreign();
         };
-        let salt = cells.key.as_ref().map(|key| key.salt.clone());
+        let exported_ms = cells.key.as_ref().and_then(WorkbookKey::exported_ms);
+        // Version 1 has no key, so its content has to identify the export.
+        let mut identity = blake3::Hasher::new();
+        if let Some(key) = &cells.key {
+            identity.update(&key.bytes);
+        }
         let mut stream = BufReader::new(GzDecoder::new(cells));
         let mut bytes = Vec::new();
         next_document(&mut stream, &mut bytes)?;
@@ -65,6 +70,7 @@ impl Base {
         if !source.continues(&header.source) {
             return foreign();
         }
+        identity.update(&bytes);
         let mut documents = BufWriter::new(options.temporary_file());
         let (hasher, mut index, mut offset) = (RandomState::new(), Vec::new(), 0);
         while next_document(&mut stream, &mut bytes)? {
@@ -74,12 +80,13 @@ impl Base {
             let id = encoded_id(&bytes).ok_or_else(|| messages::base_damaged("an _id is invalid"));
             index.push(Entry { hash: hasher.hash_one(id?.as_slice()), offset, size_bytes: bytes.len() });
             documents.write_all(&bytes)?;
+            identity.update(&bytes);
             offset += bytes.len() as u64;
         }
         index.sort_unstable_by_key(|entry| entry.hash);
         Ok(Some(Self {
+            new_ids: NewIds::new(exported_ms.unwrap_or(header.source.created_ms), identity.finalize().into()),
             header,
-            salt,
             documents: Mutex::new(documents.into_inner().map_err(io::Error::from)?),
             hasher,
             index,

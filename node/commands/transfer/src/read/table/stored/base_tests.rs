@@ -57,17 +57,6 @@ fn edited(before: &[Document], after: &[Document], fields: &[&str]) -> Vec<u8> {
     with_base(&exported(after, fields, source()), &base)
 }
 
-#[test]
-fn all_edits_of_one_export_have_one_import_key() {
-    let before = [doc! {"_id": "a", "price": 1}];
-    let key_of = |price: i32| {
-        let file = edited(&before, &[doc! {"_id": "a", "price": price}], &[]);
-        let content = crate::read::ImportKey::of(file.as_slice()).unwrap();
-        content.finish(plan(file, &before, Existing::Merge, "").unwrap().findings())
-    };
-    assert_eq!(key_of(2), key_of(3));
-}
-
 fn position(stored: &[Document], id: &Bson) -> Option<usize> {
     stored.iter().position(|one| one.get("_id") == Some(id))
 }
@@ -161,6 +150,35 @@ fn a_sale_after_the_export_stays() {
             let expected = [tea("a", "green", 49), tea("b", "red", 18), tea("d", "new", 5)];
             assert_eq!(stored, expected);
         }
+    }
+}
+
+#[test]
+fn a_row_without_an_id_is_added_once() {
+    let before = [tea("a", "green", 50)];
+    let bases = [part(&exported(&before, &[], source()), BASE_PART), part(include_bytes!("base-1.xlsx"), BASE_PART)];
+    for base in bases {
+        let with_rows = |names: &[&str]| {
+            let new = names.iter().map(|name| doc! {"name": *name, "stock": 5});
+            let after: Vec<Document> = before.iter().cloned().chain(new).collect();
+            with_base(&exported(&after, &[], source()), &base)
+        };
+        // This id has the time of the export, but not its mark.
+        let mut stored = vec![before[0].clone(), tea("00000000000100000000000000000000", "other", 1)];
+        assert_eq!(import(with_rows(&["red", "red", "white"]), &mut stored, Existing::Merge), []);
+        assert_eq!(stored.len(), 5);
+        stored[2].insert("stock", 4);
+        let merged = stored.clone();
+        for names in [&["red", "red", "white"][..], &["red"], &[]] {
+            assert_eq!(import(with_rows(names), &mut stored, Existing::Merge), []);
+            assert_eq!(stored, merged);
+        }
+        for names in [&["red", "red", "White"][..], &["white", "red", "red"], &["white"]] {
+            let refusal = plan(with_rows(names), &stored, Existing::Merge, "").err().unwrap();
+            assert_eq!(refusal.code, "new_row_changed", "{names:?}");
+        }
+        assert_eq!(import(with_rows(&["red", "red", "white", "black"]), &mut stored, Existing::Merge), []);
+        assert_eq!((&stored[..5], stored.len()), (&merged[..], 6));
     }
 }
 

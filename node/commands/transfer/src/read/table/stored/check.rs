@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use bson::{Bson, Document};
 
 use super::kinds::name_of;
-use super::{Column, Matcher, Meaning, Pairs, messages};
+use super::{Column, Matcher, Meaning, NewRows, Pairs, messages};
 use crate::read::change::is_identical;
 use crate::read::message::LISTED_MAX;
 use crate::read::table::record::Record;
@@ -22,11 +22,11 @@ impl Matcher {
         readings: &[Reading],
         mut repeats: Option<&mut Repeats>,
         findings: &mut Findings,
-    ) -> Result<(), Refusal> {
+    ) -> Result<NewRows, Refusal> {
         let (mut pairs, mut existing, mut new, mut deleted) = (Pairs::default(), 0, 0, 0);
         let (mut effects, mut dropped) = (Effects::default(), Dropped::new(&self.columns));
         let may_put_back = self.base.is_some() && self.existing() == Existing::Replace;
-        let mut is_outdated = false;
+        let (mut is_outdated, mut new_rows) = (false, NewRows::default());
         while let Some(pair) = pairs.next(&mut records, self)? {
             if !shape::fits(&pair.record, readings.len()) {
                 continue;
@@ -43,6 +43,9 @@ impl Matcher {
                 }
             }
             let id = self.check_row(&pair.record, stored, readings, &mut effects)?;
+            if let (None, None, Some(base)) = (stored, &id, &self.base) {
+                new_rows.add(&pair.record, &base.new_ids);
+            }
             if let (Some(id), Some(repeats)) = (id, &mut repeats) {
                 repeats.add(&id, &pair.record)?;
             }
@@ -55,6 +58,10 @@ impl Matcher {
         if may_put_back && is_unedited && (is_outdated || deleted > 0) {
             return Err(messages::base_unedited());
         }
+        let added_earlier = match &self.base {
+            Some(base) => new_rows.look_up(&base.new_ids, &self.destination)?,
+            None => 0,
+        };
         let named = self.columns.iter().filter(|column| !column.name.is_empty());
         for (shown, column) in findings.columns.iter_mut().zip(named) {
             if column.is_typed() {
@@ -64,7 +71,7 @@ impl Matcher {
         }
         let changed = effects.changed.0.iter().map(|(name, cells)| format!("{name}: {cells}"));
         let notes = &mut findings.notes;
-        notes.push(messages::rows_matched(existing, new));
+        notes.push(messages::rows_matched(existing + added_earlier, new - added_earlier));
         notes.extend(listing(changed, messages::cells_changed));
         notes.extend(effects.later.note(messages::base_changed));
         notes.extend((deleted > 0).then(|| messages::base_deleted(deleted)));
@@ -77,7 +84,7 @@ impl Matcher {
         notes.extend(effects.restored.note(messages::cells_restored));
         notes.extend(effects.cleared.note(messages::cells_empty));
         notes.extend(listing(dropped.names, messages::fields_dropped));
-        Ok(())
+        Ok(new_rows)
     }
 
     /// Counts the cells whose fields have changed in the collection since the export.

@@ -201,6 +201,14 @@ pub(super) fn base_unedited() -> Message {
     )
 }
 
+pub(super) fn new_row_changed(line: u64) -> Message {
+    message!(
+        "new_row_changed",
+        "line {line} has no _id and may be a row that an earlier import of this workbook added, since edited or moved; export again and repeat the edits, or remove the rows without an _id",
+        line
+    )
+}
+
 pub(super) fn base_damaged(reason: impl Display) -> Message {
     let reason = reason.to_string();
     message!(

@@ -25,6 +25,9 @@ fn matches(document: &Document, filter: &Document) -> bool {
         return names.any(|name| document.contains_key(name));
     }
     let id = document.get("_id").unwrap();
+    if let Some(range) = filter.get_document("_id").ok().filter(|range| range.contains_key("$gt")) {
+        return id.as_str().is_some_and(|id| range.get_str("$gt").unwrap() < id && id < range.get_str("$lt").unwrap());
+    }
     let is_id = |other: &Bson| id == other || (as_double(id).is_some() && same_number(id, other));
     filter.get_document("_id").ok().is_none_or(|ids| ids.get_array("$in").unwrap().iter().any(is_id))
 }

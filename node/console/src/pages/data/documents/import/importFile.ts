@@ -75,7 +75,7 @@ export async function importFile(source: Source, key: string | undefined, target
         if (!(await control.goesOn({ documents: counts.written + counts.skipped + counts.rejected, share }))) return;
       }
     }
-    if (record && !findings.export_id) await call('Bulk/FinishImport', record, { repeatable: true });
+    if (record) await call('Bulk/FinishImport', record, { repeatable: true });
   };
   try {
     await writeAll();

@@ -26,8 +26,6 @@ export interface Findings {
   columns: { name: string; type: string }[];
   /** A row without a change must not overwrite a document, because that was created after the table was compared. */
   inserts_only?: boolean;
-  /** Set for an edited export, whose record stays so that its next merge adds no row again. */
-  export_id?: string | null;
   notes: Problem[];
 }
 
