@@ -111,6 +111,9 @@ pub struct Options {
     /// Line or sheet row that has the column names; everything above it is skipped [default: detected]
     #[arg(long, value_name = "LINE")]
     pub header_row: Option<u64>,
+    /// Number of rows to skip below the header, such as units; required if the first row has only text above numbers or dates
+    #[arg(long, value_name = "ROWS")]
+    pub unit_rows: Option<u8>,
     /// Number of rows to skip at the end of a table, such as totals; required if the last row is labeled as totals
     #[arg(long, value_name = "ROWS")]
     pub footer_rows: Option<u8>,

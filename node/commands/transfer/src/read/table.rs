@@ -19,6 +19,7 @@ mod stored;
 mod survey;
 #[cfg(test)]
 mod tests;
+mod units;
 mod workbook;
 
 use std::collections::VecDeque;
@@ -42,6 +43,7 @@ use shape::Shape;
 use sheet::Sheet;
 use stored::{Base, Matcher, NewRows, Pairs, Sample};
 use survey::{Context, Reading, Survey};
+use units::Units;
 
 /// The header is looked for in at most this much text.
 const SAMPLE_BYTES_MAX: usize = 1 << 20;
@@ -100,6 +102,8 @@ pub(super) struct TablePlan {
     /// The line of the header, or 0, and the line of the last row of data.
     header_line: u64,
     last_line: u64,
+    /// The line of the last row of units, or 0.
+    units_line: u64,
     has_title: bool,
     root: Field,
     readings: Vec<Reading>,
@@ -167,8 +171,10 @@ pub(super) fn inspect(
     };
     let records = records.filled_by(filler.as_ref());
     let explain = |refusal| header.explain(refusal);
-    let last = scan(records, &mut shape, &mut surveys, &context, findings).map_err(explain)?;
+    let mut units = Units::new(header.line > 0, options);
+    let last = scan(records, &mut shape, &mut units, &mut surveys, &context, findings).map_err(explain)?;
     shape.conclude(&last, options.footer_rows, findings).map_err(explain)?;
+    units.conclude(&surveys)?;
     if let Origin::Sheet(name) = &origin
         && (shape.has_gaps || shape.rows == 0)
     {
@@ -180,6 +186,7 @@ pub(super) fn inspect(
         origin,
         header_line: header.line,
         last_line: last.line,
+        units_line: units.skipped_line,
         has_title: header.has_title,
         root,
         readings: Vec::new(),
@@ -305,10 +312,11 @@ fn surveys(names: &[String], options: &Options) -> Result<Vec<Survey>, Refusal> 
     Ok(pairs.map(|(name, wanted)| Survey::new(name, wanted)).collect())
 }
 
-/// Passes each row of data to `shape` and `surveys`, and returns the last one.
+/// Passes each row of data to `shape`, `units` and `surveys`, and returns the last one.
 fn scan(
     mut records: Records,
     shape: &mut Shape,
+    units: &mut Units,
     surveys: &mut [Survey],
     context: &Context<'_>,
     findings: &mut Findings,
@@ -322,6 +330,9 @@ fn scan(
             shape.blank_rows += 1;
             continue;
         }
+        if units.skips(&record) {
+            continue;
+        }
         if footer_rows > 0 {
             footer.push_back(std::mem::take(&mut record));
             if footer.len() <= footer_rows {
@@ -332,6 +343,7 @@ fn scan(
         shape.add(&record)?;
         // The cells of a row that will be rejected as too long are in the wrong columns.
         if shape::fits(&record, surveys.len()) {
+            units.add(&record, surveys);
             for (survey, cell) in surveys.iter_mut().zip(record.iter()) {
                 survey.add(cell, record.line, context);
                 if matches!(cell, Cell::Guarded(_)) && context.separator.is_some() {
@@ -390,6 +402,7 @@ impl TablePlan {
             records: self.origin.open(text)?.filled_by(self.filler.as_ref()),
             header_line: self.header_line,
             last_line: self.last_line,
+            units_line: self.units_line,
             offset,
             number: 0,
         })
@@ -447,6 +460,7 @@ struct DataRecords {
     records: Records,
     header_line: u64,
     last_line: u64,
+    units_line: u64,
     offset: u64,
     /// The row number of the last record.
     number: u64,
@@ -457,7 +471,7 @@ impl DataRecords {
         while self.records.read(record)? && record.line <= self.last_line {
             if record.line > self.header_line {
                 self.number += 1;
-                if !record.is_blank && record.start >= self.offset {
+                if !record.is_blank && record.line > self.units_line && record.start >= self.offset {
                     return Ok(true);
                 }
             }

@@ -118,7 +118,7 @@ pub(super) fn is_names(row: &Record) -> bool {
     row.iter().all(|cell| !is_value(cell) || is_year(cell))
 }
 
-fn is_value(cell: Cell<&str>) -> bool {
+pub(super) fn is_value(cell: Cell<&str>) -> bool {
     match cell {
         Cell::Text(text) => {
             let text = text.trim();

@@ -303,6 +303,17 @@ pub(super) fn rows_padded(count: u64, line: u64) -> Message {
     )
 }
 
+pub(super) fn units_row(line: u64, field: &str, value: &str) -> Message {
+    let (field, value) = (excerpt(field), excerpt(value));
+    message!(
+        "units_row",
+        "the first row, on line {line}, has {value:?} above the numbers or dates of column {field:?} and may hold units; remove it, skip it with --unit-rows 1, or import it with --unit-rows 0",
+        line,
+        field,
+        value
+    )
+}
+
 pub(super) fn totals_row(line: u64, label: &str) -> Message {
     let label = excerpt(label);
     message!(

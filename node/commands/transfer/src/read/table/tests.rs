@@ -87,6 +87,23 @@ fn each_guess_can_be_overridden() {
 }
 
 #[test]
+fn a_first_row_of_text_above_numbers_needs_a_decision() {
+    let expected = [doc! {"name": "tea", "weight": 2, "price": 12}, doc! {"name": "rice", "price": 8}];
+    for units in [",kg,$", ",-,-", "Unit,kg,", "Name,Weight,Price"] {
+        let text = format!("name,weight,price\n{units}\ntea,2,12\nrice,,8\n");
+        for flags in ["", "--infer-types"] {
+            assert_refused(&text, flags, "units_row", "line 2");
+        }
+        let skipped = import(&text, "--infer-types --unit-rows 1");
+        assert_eq!((skipped.documents(), skipped.findings.rows), (expected.to_vec(), Some(2)));
+        assert_eq!(import(&text, "--unit-rows 0").rows.len(), 3);
+    }
+    for data in ["_id,size\na,XL\nb,12\n", "size,stock\nXL,1\n12,2\n", "name,note\nAnn,late\nBob,\n"] {
+        assert_eq!(import(data, "").documents().len(), 2, "{data}");
+    }
+}
+
+#[test]
 fn faults_of_the_whole_file_are_refused_with_their_line() {
     for (text, code, detail) in [
         ("a,b\n1,\"x\n2,y\n", "open_quote", "line 2"),

@@ -148,6 +148,13 @@ fn damaged_oversized_and_foreign_archives_are_refused() {
 }
 
 #[test]
+fn a_row_of_units_is_not_imported_unasked() {
+    let file = single("name|weight\n|kg\ntea|2");
+    assert_refused(&file, "", "units_row", r#"line 2, has "kg" above the numbers or dates of column "weight""#);
+    assert_eq!(import(&file, "--unit-rows 1").documents(), [doc! {"name": "tea", "weight": 2}]);
+}
+
+#[test]
 fn a_column_of_several_types_gets_a_note() {
     let prices = single("name|price\na|12.5\nb|'13\nc|14");
     let imported = import(&prices, "");

@@ -17,7 +17,7 @@ const CHOICES = {
   reformatted: ['keep', 'import'],
 } as const;
 const TEXTS = ['timezone', 'sheet', 'from', 'id_field'] as const;
-const NUMBERS = ['header_row', 'footer_rows'] as const;
+const NUMBERS = ['header_row', 'unit_rows', 'footer_rows'] as const;
 const LISTS = ['fields', 'types', 'convert'] as const;
 const SWITCHES = ['no_quotes', 'keep_apostrophes', 'flat_names', 'fill_merged', 'keep_last_key'] as const;
 const OF_TABLES = ['infer_types', 'infer_dates', 'ignore_base'] as const;
