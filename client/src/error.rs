@@ -63,7 +63,7 @@ pub struct Error {
     detail: Detail,
 }
 
-/// What the CLI needs of a gRPC status beyond the released code.
+/// What the CLI needs of a failure beyond the released code.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Detail {
     kind_json: Box<str>,
@@ -73,6 +73,10 @@ pub(crate) struct Detail {
 impl Detail {
     pub(crate) fn of(status: &Status) -> Self {
         Self { kind_json: kind_json(status).into(), is_forbidden: status.code() == Code::PermissionDenied }
+    }
+
+    pub(crate) fn of_kind(kind_json: String) -> Self {
+        Self { kind_json: kind_json.into(), is_forbidden: false }
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rand::Rng;
 
-use crate::error::{Error, ErrorKind};
+use crate::error::{Detail, Error, ErrorKind};
 use crate::limits::{BACKOFF_MAX, BACKOFF_MIN};
 use crate::link::LinkError;
 use crate::proto::{Failure, Retry, response};
@@ -90,7 +90,9 @@ fn after_failure(class: Class, unknown: bool, failure: Failure) -> Next {
         code if is_authentication(code) => ErrorKind::Unauthenticated,
         _ => ErrorKind::Refused,
     };
-    let error = Error::new(kind, failure.code, failure.message).with_request_id(&failure.request_id);
+    let error = Error::new(kind, failure.code, failure.message)
+        .with_request_id(&failure.request_id)
+        .with_detail(Detail::of_kind(failure.kind.unwrap_or_default()));
     match (kind, retry) {
         (ErrorKind::SessionExpired, Retry::Safe) if !unknown => Next::NewSession(error),
         (ErrorKind::SessionExpired, _) => Next::Fail(error.with_unknown(class == Class::Sequenced)),
@@ -145,6 +147,7 @@ mod tests {
             request_id: "r1".into(),
             retry: retry.into(),
             hint: "http://b".into(),
+            kind: None,
         })))
     }
 
@@ -183,7 +186,7 @@ mod tests {
         {
             let attempts = [
                 failure("SIGN_PARAM_INVALID", Retry::Never),
-                Attempt::NotSent(LinkError::Unauthenticated("no".into(), crate::error::Detail::default())),
+                Attempt::NotSent(LinkError::Unauthenticated("no".into(), Detail::default())),
             ];
             for attempt in attempts {
                 let Next::Fail(error) = decide(class, ambiguous, attempt) else { panic!("must fail") };
@@ -224,6 +227,13 @@ mod tests {
             let next = decide(Class::Sequenced, ambiguous, failure(SESSION_EXPIRED, retry));
             assert!(matches!(next, Next::Fail(error) if error.is_unknown()));
         }
+    }
+
+    #[test]
+    fn the_kind_of_a_failure_reaches_the_caller() {
+        let failure = Failure { kind: Some(r#""last_owner""#.into()), ..Failure::default() };
+        let Next::Fail(error) = after_failure(Class::Sequenced, false, failure) else { panic!("must fail") };
+        assert_eq!(error.kind_json(), r#""last_owner""#);
     }
 
     #[test]

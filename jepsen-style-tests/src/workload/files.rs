@@ -34,8 +34,8 @@ const SLOW_ONE_OF: u64 = 1024;
 const SLOW_BYTES: usize = 3_000_000;
 /// Longer than nodes pause between two collections, shorter than the grace of chunks.
 const SLOW_PAUSE: Duration = Duration::from_secs(4);
-/// What a node says of a chunk that it has acknowledged and does not find when the file is committed.
-const VANISHED: &str = "is not stored";
+/// The kind of failure for a chunk that a node has acknowledged and does not find when the file is committed.
+const VANISHED: &str = r#""chunk_vanished""#;
 /// Contents share their first half with as many others as there are numbers for each of these.
 const SHARED: u64 = 7;
 /// In the place of a file: all of them are verified, which sees what nobody wrote when something is lost.
@@ -159,7 +159,7 @@ impl Workload for Files {
                 ("write", Value::Int(value)) => {
                     match put(session, path, content(*value)).await {
                         // As bad as a lost file: see the judge.
-                        Err(error) if error.to_string().contains(VANISHED) => Ok(Value::Text(error.to_string())),
+                        Err(error) if error.kind_json() == VANISHED => Ok(Value::Text(error.to_string())),
                         stored => stored.map(|()| argument.clone()),
                     }
                 }

@@ -132,12 +132,12 @@ async fn find(seats: &Collection<Document>, seat: i64) -> Outcome {
     }
 }
 
-/// What a node says of an index that names a document that is not there.
-const NAMES_NOTHING: &str = "names a document that does not exist";
+/// The kind of failure for an index that names a document that is not there.
+const INDEX_CORRUPT: &str = r#"{"database":"index_corrupt"}"#;
 
 /// Whether a node says that the index is broken. It says so for good: this is no fault of the network or of a disk.
 fn is_broken(error: &yunbase_client::Error) -> bool {
-    error.message().contains(NAMES_NOTHING)
+    error.kind_json() == INDEX_CORRUPT
 }
 
 /// All documents by the index, a few seats at a time, and by a scan; `None` when a part did not go by the index.

@@ -2,7 +2,6 @@
 
 use anyhow::Context as _;
 use tokio::net::TcpListener;
-use yunbase_base::log_marks::LISTEN_FAILED;
 
 use crate::config::{Config, PRIVATE_METRICS_ADDRESS};
 
@@ -39,7 +38,7 @@ impl Ports {
 
 async fn listen(key: &str, address: &str) -> anyhow::Result<TcpListener> {
     let listener = TcpListener::bind(address).await;
-    let failed = || format!("{LISTEN_FAILED} on {key} {address}");
+    let failed = || format!("failed to listen on {key} {address}");
     let listener = listener.with_context(failed)?;
     // The default queue has 128 places, and each connection of a burst that finds it full loses a second.
     #[cfg(target_os = "linux")]

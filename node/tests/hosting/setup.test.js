@@ -249,7 +249,9 @@ test('the owner can sign in, and a second run keeps the keys and all changes', S
       const reason = `.*may not perform \`${permission}\``;
       for (const words of commands.map((command) => command.split(' '))) {
         const [real, dry] = await Promise.all([words, [...words, '--dry-run']].map((line) => run(BINARY, line, { env })));
-        assert.deepEqual([real.status, new RegExp(`error: ${reason}`).test(real.stderr)], [3, true], `${words}\n${real.stderr}`);
+        // The refused request may be a preparatory one.
+        const refusal = new RegExp(`(needs the permission \`${permission}\`\nerror: .*may not perform|error: ${reason})`);
+        assert.deepEqual([real.status, refusal.test(real.stderr)], [3, true], `${words}\n${real.stderr}`);
         assert.match(dry.stderr, new RegExp(`^warning: the real run would be refused: ${reason}`));
       }
     }

@@ -97,8 +97,9 @@ test('a long result has whole documents and their true count', async (t) => {
   await call('change_documents', { script: `db.collection("long").add(${JSON.stringify({ data })})` }, /"changed":130/);
   for (const limit of [20, 130]) {
     const script = `db.collection("long").orderBy("_id", "asc").limit(${limit}).get()`;
-    const text = await call('query', { script }, /\nnote: showing 13 of 130 documents,.*skip\(\)$/);
-    assert.deepEqual(text.split('\n').slice(0, -1).map((line) => JSON.parse(line)), data.slice(0, 13));
+    const text = await call('query', { script }, /\nnote: showing 13 of \d+ documents,.*skip\(\)$/);
+    assert.match(text, /^note: .*\b130 documents/m);
+    assert.deepEqual(text.split('\n').filter((line) => !line.startsWith('note: ')).map((line) => JSON.parse(line)), data.slice(0, 13));
   }
   await call('query', { script: 'db.collection("long").doc("229").get()' }, /only a part of 1 of 1 .*field\(\)/);
 });

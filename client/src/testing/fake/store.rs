@@ -45,6 +45,7 @@ pub fn failure(code: &str, message: &str) -> Failure {
         request_id: "fake-1".into(),
         retry: Retry::Never.into(),
         hint: String::new(),
+        kind: None,
     }
 }
 

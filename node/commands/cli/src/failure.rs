@@ -7,7 +7,7 @@ use yunbase_client::ErrorKind;
 use yunbase_client::status::{error_details, kind_json};
 
 use crate::exit::Exit;
-use crate::output::print_error;
+use crate::output::{print_error, print_note};
 
 /// A failed command: what to print on standard error and how to end.
 #[derive(Debug, thiserror::Error)]
@@ -104,7 +104,11 @@ pub fn conclude(result: Result<(), CliError>) -> Exit {
     match result {
         Ok(()) => Exit::Ok,
         Err(error) => {
-            print_error(crate::permission::name_in(&error.message));
+            // Before the error, which scripts and editors take from the end.
+            if let Some(action) = crate::permission::of_command().filter(|_| error.exit == Exit::Auth) {
+                print_note(format_args!("this command needs the permission `{}`", action.name()));
+            }
+            print_error(&error.message);
             if error.code == Some(ErrorCode::ResourceInsufficient) {
                 eprintln!("this is the disk of a node; `yunbase status` shows which node, and what uses the space");
             }

@@ -16,9 +16,6 @@ use crate::failure::CliError;
 use crate::output::print_warning;
 use crate::target::TargetArgs;
 
-/// Precedes the permission in a node's refusal of an operator.
-const REFUSAL: &str = "may not perform `";
-
 /// The permission of the command that this process runs.
 static NEEDED: OnceLock<Action> = OnceLock::new();
 
@@ -32,11 +29,13 @@ pub fn prepare(program: &ArgMatches) {
     let Some(action) = needed(&words, matches) else {
         return;
     };
-    NEEDED.get_or_init(|| action);
+    let is_self_service = matches!(words[..], ["operator", "password"] | ["operator", "wechat", "unlink"]);
+    if !is_self_service {
+        NEEDED.get_or_init(|| action);
+    }
     if !is_set(matches, "dry_run") {
         return;
     }
-    let is_self_service = matches!(words[..], ["operator", "password"] | ["operator", "wechat", "unlink"]);
     let account = texts(matches, "name").pop().filter(|_| is_self_service);
     let matches = matches.clone();
     in_runtime(Box::pin(async move {
@@ -161,23 +160,12 @@ fn refusal(caller: &WhoAmIResponse, action: Action, place: Place<'_>) -> Option<
         Place::Environment(env) => format!(" in environment `{env}`"),
         Place::Anywhere => String::new(),
     };
-    (!permits(&grants, action, place)).then(|| format!("{who} {REFUSAL}{}`{location}; {remedy}", action.name()))
+    (!permits(&grants, action, place)).then(|| format!("{who} may not perform `{}`{location}; {remedy}", action.name()))
 }
 
-/// Puts the command's permission into the refusal of one of its preparatory requests.
-pub(crate) fn name_in(message: &str) -> String {
-    let renamed = NEEDED.get().and_then(|needed| rename(message, *needed));
-    renamed.unwrap_or_else(|| message.to_owned())
-}
-
-/// `None` unless the refusal proves that the operator also lacks `needed`.
-fn rename(message: &str, needed: Action) -> Option<String> {
-    let (before, rest) = message.split_once(REFUSAL)?;
-    let (name, after) = rest.split_once('`')?;
-    let refused = Action::ALL.into_iter().find(|action| action.name() == name)?;
-    let is_implied =
-        !needed.is_for(Role::Developer) || refused.is_for(Role::Developer) && !after.starts_with(" in the cluster");
-    is_implied.then(|| format!("{before}{REFUSAL}{}`{after}", needed.name()))
+/// The permission of the command, for the report of a refusal: the refused request may be a preparatory one that needs another.
+pub(crate) fn of_command() -> Option<Action> {
+    NEEDED.get().copied()
 }
 
 #[cfg(test)]
@@ -208,16 +196,5 @@ mod tests {
             let allowed = changes.map(|(action, place)| refusal(&caller, action, place).is_none());
             assert_eq!(allowed, expected, "{caller:?}");
         }
-    }
-
-    #[test]
-    fn a_refusal_never_names_a_permission_that_the_operator_may_have() {
-        let renamed = |rest| rename(&format!("eve {REFUSAL}{rest}"), Action::FunctionChange);
-        assert_eq!(
-            renamed("data.read` in environment `a`").unwrap(),
-            "eve may not perform `function.change` in environment `a`"
-        );
-        assert_eq!(renamed("cluster.change` in environment `a`"), None);
-        assert_eq!(renamed("cluster.view` in the cluster"), None);
     }
 }

@@ -86,7 +86,8 @@ impl RunArgs {
             "count" => Printed::Value(json!({ "count": response.matched })),
             _ if !response.is_change => {
                 if response.matched > response.documents.len() as u64 {
-                    print_note(format_args!("showing {} of {} documents", response.documents.len(), response.matched));
+                    let (matched, returned) = (response.matched, response.documents.len());
+                    print_note(format_args!("{matched} documents match, and the result has {returned} of them"));
                 }
                 Printed::Rows(parsed(&response.documents))
             }

@@ -37,12 +37,6 @@ pub(crate) struct Excerpt {
     lines: usize,
 }
 
-/// The total in the note of `db run` that it printed only some of the matching documents.
-fn total_in(note: &str) -> Option<usize> {
-    let counts = note.split_once(" showing ")?.1.strip_suffix(" documents")?;
-    counts.split_once(" of ")?.1.parse().ok()
-}
-
 impl Excerpt {
     pub(crate) async fn read(pipe: Option<impl AsyncRead + Unpin>, content: Content) -> io::Result<Self> {
         let mut excerpt = Self { content, kept: Vec::new(), bytes: 0, lines: 0 };
@@ -77,13 +71,8 @@ impl Excerpt {
         if self.bytes == self.kept.len() {
             return format!("{text}{notes}");
         }
-        let (mut total, mut other_notes) = (self.lines.max(1), String::new());
-        for note in notes.lines() {
-            match total_in(note).filter(|_| self.content == Content::Documents) {
-                Some(matched) => total = matched,
-                None => other_notes.extend([note, "\n"]),
-            }
-        }
+        let total = self.lines.max(1);
+        let notes: String = notes.lines().flat_map(|note| [note, "\n"]).collect();
         let whole_lines = match self.content {
             Content::Calls => text.trim_end().split_once('\n').map(|(_, rest)| rest),
             _ => text.rsplit_once('\n').map(|(rest, _)| rest),
@@ -99,7 +88,7 @@ impl Excerpt {
         };
         let kib = RESULTS_BYTES_MAX >> 10;
         format!(
-            "{text}\n{other_notes}note: showing {shown} of {total} {noun}, because the output is limited to {kib} KiB; {remedy}"
+            "{text}\n{notes}note: showing {shown} of {total} {noun}, because the output is limited to {kib} KiB; {remedy}"
         )
     }
 }

@@ -169,11 +169,9 @@ fn environment_step(findings: &[Finding]) -> Option<Text> {
     let (mut english, mut chinese) = (Vec::new(), Vec::new());
     for finding in findings.iter().filter(|it| it.task == Task::NameEnvironment) {
         let place = format!("{}:{}", finding.file, finding.line.unwrap_or(1));
-        // Each message ends with the remedy, which the step gives once.
-        let (problem, _) = finding.message.rsplit_once("; ").unwrap_or_default();
+        let problem = finding.problem.as_ref().unwrap_or(&finding.message);
         english.push(format!("{problem} ({place})"));
-        let (problem, _) = finding.message.chinese().rsplit_once('；').unwrap_or_default();
-        chinese.push(format!("{problem}（{place}）"));
+        chinese.push(format!("{}（{place}）", problem.chinese()));
     }
     let (english, chinese) = (english.join(" and "), chinese.join("，"));
     (!english.is_empty()).then(|| {

@@ -72,6 +72,9 @@ pub(crate) struct Finding {
     /// Set if the kind does not say so.
     #[serde(skip)]
     is_about_money: bool,
+    /// The message without its remedy, for a step that gives the remedy once.
+    #[serde(skip)]
+    pub(crate) problem: Option<Text>,
     /// The edits of which the owner may choose one.
     #[serde(skip)]
     edits: Vec<Edit>,
@@ -89,6 +92,7 @@ impl Finding {
             subject: None,
             start: None,
             is_about_money: false,
+            problem: None,
             edits: Vec::new(),
         }
     }
@@ -109,6 +113,13 @@ impl Finding {
             name: Some(name.to_owned()),
             ..self
         }
+    }
+
+    /// Appends the remedy to the message.
+    pub(crate) fn with_remedy(self, english: &str, chinese: &str) -> Self {
+        let message =
+            Text::new(format!("{}; {english}", self.message), format!("{}；{chinese}", self.message.chinese()));
+        Self { message, problem: Some(self.message), ..self }
     }
 
     pub(crate) fn about_money(self) -> Self {

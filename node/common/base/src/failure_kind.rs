@@ -74,6 +74,8 @@ pub enum FailureKind {
     WechatUnreachable,
     /// An undo or a restore would take back only a part of what a payment has led to.
     SplitsPayments,
+    /// No node has a chunk that an upload was told is stored.
+    ChunkVanished,
 }
 
 /// Why a function may not connect.
@@ -158,6 +160,12 @@ mod tests {
             assert_eq!(FailureKind::from_json(kind.to_json()), Some(kind.clone()));
             assert_eq!(bincode::deserialize::<FailureKind>(&bincode::serialize(&kind).unwrap()).unwrap(), kind);
         }
+    }
+
+    #[test]
+    fn the_chaos_harness_finds_its_kinds() {
+        assert_eq!(FailureKind::ChunkVanished.to_json(), r#""chunk_vanished""#);
+        assert_eq!(FailureKind::from(ErrorKind::IndexCorrupt).to_json(), r#"{"database":"index_corrupt"}"#);
     }
 
     #[test]

@@ -25,7 +25,6 @@ pub mod imports;
 pub mod joins;
 pub mod leadership;
 pub mod lenient_json;
-pub mod log_marks;
 pub mod master_key;
 pub mod mutant;
 pub mod policy;

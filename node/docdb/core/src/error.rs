@@ -124,6 +124,8 @@ pub enum ErrorKind {
     },
     /// The write belongs to an attempt of a call that may no longer write.
     Superseded,
+    /// An index has an entry for a document that does not exist.
+    IndexCorrupt,
 }
 
 /// A refusal: what is wrong, where, and what to do about it. Part of replicated replies, so equal on all nodes.

@@ -14,7 +14,7 @@ use bson::RawDocument;
 
 use crate::advice;
 use crate::catalog::Collection;
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorKind, Result};
 use crate::filter::Filter;
 use crate::keys;
 use crate::kv::{Cursor, Family, View};
@@ -335,5 +335,6 @@ fn fetch(view: &dyn View, collection: &Collection, id: &[u8]) -> Result<Vec<u8>>
     let key = keys::document(collection.id, id);
     view.get(Family::Docs, &key)?.ok_or_else(|| {
         Error::internal(format!("an index of collection '{}' names a document that does not exist", collection.name))
+            .with_kind(ErrorKind::IndexCorrupt)
     })
 }

@@ -20,7 +20,7 @@ pub(super) fn to_s3_error(error: StorageError) -> S3Error {
         }
         StorageError::Invalid(_) => S3ErrorCode::InvalidArgument,
         StorageError::TooLarge { .. } => S3ErrorCode::EntityTooLarge,
-        StorageError::BadContent(_) => S3ErrorCode::BadDigest,
+        StorageError::BadContent(_) | StorageError::Vanished(_) => S3ErrorCode::BadDigest,
         StorageError::Aborted(_) => S3ErrorCode::RequestTimeout,
         StorageError::TooMany(_) => S3ErrorCode::SlowDown,
         StorageError::Full(_) => {

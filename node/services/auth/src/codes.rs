@@ -17,7 +17,6 @@ use std::sync::{Arc, Weak};
 use bson::{Document, doc};
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
-use yunbase_base::log_marks::VERIFICATION_CODE;
 use yunbase_base::policy::names;
 
 pub(crate) use self::accounts::contact_of;
@@ -179,8 +178,13 @@ impl Auth {
         self.store.insert(scope, CODES, &record).await?;
         match sender {
             Some((sender, _)) => sender.send(scope, to, &code).await?,
-            // `yunbase dev` prints these lines.
-            None => tracing::warn!("{VERIFICATION_CODE}{to} in {}: {code}", scope.env),
+            // `yunbase dev` finds the line by these fields, and prints them.
+            None => tracing::warn!(
+                recipient = to.to_string(),
+                env = scope.env.as_str(),
+                verification_code = code.as_str(),
+                "no sender delivers this verification code"
+            ),
         }
         Ok(Sent { id, is_user: owner.is_some(), expires_in_s: LIFE_MS / 1000 })
     }

@@ -41,6 +41,9 @@ pub enum StorageError {
     /// The content that arrived is not what was announced.
     #[error("{0}")]
     BadContent(String),
+    /// No node has a chunk that the upload was told is stored.
+    #[error("a chunk of the file is not stored; query the missing chunks and send them ({0})")]
+    Vanished(String),
     /// The caller names a chunk whose content it has not shown to have, whether there is such a chunk or not.
     #[error("chunk {0} was neither found nor sent in this upload; query the missing chunks and send them")]
     Unproven(ChunkHash),
@@ -80,7 +83,9 @@ impl StorageError {
             Self::Denied(_) | Self::DeniedByRules(_) => ErrorCode::StorageExceedAuthority.as_str(),
             Self::Invalid(_) => ErrorCode::InvalidParam.as_str(),
             Self::TooLarge { .. } => ErrorCode::ExceedRequestSizeLimit.as_str(),
-            Self::BadContent(_) | Self::Unproven(_) | Self::Aborted(_) => ErrorCode::StorageRequestFail.as_str(),
+            Self::BadContent(_) | Self::Vanished(_) | Self::Unproven(_) | Self::Aborted(_) => {
+                ErrorCode::StorageRequestFail.as_str()
+            }
             Self::TooMany(_) => ErrorCode::ExceedConcurrentRequestLimit.as_str(),
             Self::Full(_) => ErrorCode::ResourceInsufficient.as_str(),
             Self::Unavailable(_) => ErrorCode::ResourceUnavailable.as_str(),

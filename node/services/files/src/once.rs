@@ -154,9 +154,7 @@ impl ChunkUpload {
 /// The error returned when no node has a chunk that an upload references.
 fn gone(error: StorageError) -> StorageError {
     match error {
-        StorageError::Damaged(why) => StorageError::BadContent(format!(
-            "a chunk of the file is not stored; query the missing chunks and send them ({why})"
-        )),
+        StorageError::Damaged(why) => StorageError::Vanished(why),
         error => error,
     }
 }

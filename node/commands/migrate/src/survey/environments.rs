@@ -77,9 +77,12 @@ pub(super) fn find(tree: &Tree, sources: &Sources<'_>, survey: &mut Survey, find
         && !has_init
         && (uses.any(|site| sources.is_in_page(site)) || has_unread_pages(sources))
     {
-        let message =
-            text!("no call of wx.cloud.init was found; {REMEDY}", "没有找到 wx.cloud.init 调用；{REMEDY_CHINESE}");
-        findings.push(Finding::new(entry, Some(1), "environment", message).to(Task::NameEnvironment));
+        let message = text!("no call of wx.cloud.init was found", "没有找到 wx.cloud.init 调用");
+        findings.push(
+            Finding::new(entry, Some(1), "environment", message)
+                .with_remedy(REMEDY, REMEDY_CHINESE)
+                .to(Task::NameEnvironment),
+        );
     }
 }
 
@@ -125,11 +128,9 @@ fn in_web(
     let is_known = !set.is_empty() || (names.is_complete() && !names.known.is_empty());
     survey.environments.extend(set);
     let is_replaced = sources.web.with_environment.contains(sources.flow.path(site.file()));
-    let message = text!(
-        "the environment that js-sdk names is not known; {REMEDY}",
-        "无法确定 js-sdk 指定的环境；{REMEDY_CHINESE}"
-    );
-    (!is_known && !is_replaced).then(|| sources.finding(site, "web", message).to(Task::NameEnvironment))
+    let message = text!("the environment that js-sdk names is not known", "无法确定 js-sdk 指定的环境");
+    (!is_known && !is_replaced)
+        .then(|| sources.finding(site, "web", message).with_remedy(REMEDY, REMEDY_CHINESE).to(Task::NameEnvironment))
 }
 
 fn has_unread_pages(sources: &Sources<'_>) -> bool {
@@ -158,8 +159,8 @@ fn in_page(sources: &Sources<'_>, site: Site<'_>, names: &Strings<'_>) -> Option
         None => return None,
     };
     let chinese = problem.chinese();
-    let message = text!("wx.cloud.{method} {problem}; {REMEDY}", "wx.cloud.{method} {chinese}；{REMEDY_CHINESE}");
-    Some(sources.finding(site, "environment", message).to(Task::NameEnvironment))
+    let message = text!("wx.cloud.{method} {problem}", "wx.cloud.{method} {chinese}");
+    Some(sources.finding(site, "environment", message).with_remedy(REMEDY, REMEDY_CHINESE).to(Task::NameEnvironment))
 }
 
 /// A computed name is nearly always the function's own environment, so only literals are checked.

@@ -142,7 +142,7 @@ pub(super) fn report(
                 Some(_) => continue,
             };
             let origin = site.origin(|caller| callers::passes(caller, name));
-            let may_be_public = task == Task::EditProjectFile && message != OWN_RULE;
+            let may_be_public = task == Task::EditProjectFile && rule.is_none_or(|_| is_opened);
             let mut finding = sources.finding(origin, "invoke", message);
             // Beside a Mini Program, a web app is usually for the staff.
             if may_be_public && sources.layout.kind == Kind::Web {

@@ -1,12 +1,16 @@
 //! Checks that the ports of a development cluster are free, and that the process answering on one is the right node.
 
 use std::net::{SocketAddr, TcpListener};
+use std::time::{Duration, Instant};
 
 use yunbase_cli::dev_layout::Addresses;
 use yunbase_cli::say;
 
 /// State of a listening socket in `/proc/net/tcp`.
 const LISTENING: &str = "0A";
+/// How long a node that is exiting may still hold its own ports.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(1);
+const RELEASE_POLL: Duration = Duration::from_millis(20);
 
 /// Describes the first of a node's addresses that cannot be bound.
 pub(super) fn unavailable(addresses: &Addresses) -> Option<String> {
@@ -18,6 +22,18 @@ pub(super) fn unavailable(addresses: &Addresses) -> Option<String> {
             "无法把 {address} 用作 {purpose} 端口：{error}"
         ))
     })
+}
+
+/// The same once the node has exited and has had time to release its own ports.
+pub(super) fn unavailable_after_exit(addresses: &Addresses) -> Option<String> {
+    let given_up = Instant::now() + RELEASE_TIMEOUT;
+    loop {
+        let reason = unavailable(addresses)?;
+        if Instant::now() >= given_up {
+            return Some(reason);
+        }
+        std::thread::sleep(RELEASE_POLL);
+    }
 }
 
 /// Whether a process other than `pid` listens on `address`. Returns false if `/proc` does not show it.

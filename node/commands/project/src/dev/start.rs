@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use yunbase_base::durable_file;
-use yunbase_base::log_marks::LISTEN_FAILED;
 use yunbase_client::auth::Credentials;
 use yunbase_client::proto::JoinTokenRequest;
 
@@ -349,9 +348,7 @@ fn require_running(layout: &Layout, settings: &Settings, k: u16) -> Result<u32, 
         return Ok(pid);
     }
     let log = process::log_tail(layout, k);
-    // A node that is exiting may still hold its own ports, so its log has to confirm the cause.
-    let taken = ports::unavailable(&addresses(settings, k)?);
-    let message = match taken.filter(|_| log.contains(LISTEN_FAILED)) {
+    let message = match ports::unavailable_after_exit(&addresses(settings, k)?) {
         Some(reason) => say!("node {k} {reason}; {}", "节点 {k} {reason}；{}", KEEPS_PORTS.localized()),
         None => say!(
             "node {k} exited while starting; fix the cause below, or start a new cluster with another --dir and --port. Log output from {}:\n{log}",

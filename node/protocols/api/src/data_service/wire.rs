@@ -5,6 +5,7 @@ use bytes::Bytes;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::ids::{DocumentIds, document_id, with_id_first};
 use yunbase_docdb_core::op::{FindOp, IndexField, IndexOptions, IndexSpec, Op, OpReply, UpdateOp, ValidationLevel};
 use yunbase_protocol::proto;
@@ -228,12 +229,14 @@ pub(super) fn failed(failure: Failure, request_id: String) -> proto::response::R
         Retry::Safe => proto::Retry::Safe,
         Retry::SameSequence => proto::Retry::SameSequence,
     };
+    let kind = failure.kind().map(FailureKind::to_json);
     proto::response::Result::Failure(proto::Failure {
         code: failure.code.into_owned(),
         message: failure.message,
         request_id,
         retry: retry.into(),
         hint: String::new(),
+        kind,
     })
 }
 

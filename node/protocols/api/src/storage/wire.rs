@@ -6,6 +6,7 @@ use bytes::Bytes;
 use tonic::{Code, Status};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_chunkstore::{Chunk, ChunkHash, UploadId};
 use yunbase_files::error::{StorageError, StorageResult};
 use yunbase_files::files::{Condition, NewFile};
@@ -13,6 +14,7 @@ use yunbase_files::metadata::is_internal;
 use yunbase_files::path::FilePath;
 use yunbase_files::possession::{Claim, TICKET_BYTES, Ticket};
 use yunbase_files::record::{FileRecord, Piece};
+use yunbase_net::status::with_kind;
 use yunbase_protocol::proof::PROOF_BYTES;
 use yunbase_protocol::proto;
 use yunbase_protocol::proto::file_condition::Is;
@@ -177,7 +179,7 @@ fn class_of(error: &StorageError) -> Code {
         StorageError::Denied(_) | StorageError::DeniedByRules(_) => Code::PermissionDenied,
         StorageError::Invalid(_) => Code::InvalidArgument,
         StorageError::TooLarge { .. } | StorageError::TooMany(_) | StorageError::Full(_) => Code::ResourceExhausted,
-        StorageError::BadContent(_) => Code::Aborted,
+        StorageError::BadContent(_) | StorageError::Vanished(_) => Code::Aborted,
         StorageError::Aborted(_) | StorageError::Unavailable(_) => Code::Unavailable,
         StorageError::Damaged(_) => Code::DataLoss,
         StorageError::Database(failure) => class_of_failure(failure),
@@ -214,7 +216,8 @@ fn advice(retry: Retry) -> proto::Retry {
 pub(crate) fn status_of(error: StorageError, request_id: &str) -> Status {
     let class = class_of(&error);
     let retry = advice(error.retry());
-    failed(class, error.code(), error.to_string(), retry, request_id)
+    let kind = matches!(error, StorageError::Vanished(_)).then_some(FailureKind::ChunkVanished);
+    with_kind(failed(class, error.code(), error.to_string(), retry, request_id), kind.as_ref())
 }
 
 #[cfg(test)]

@@ -76,7 +76,7 @@ fn shape(error: &StorageError) -> (StatusCode, &'static str) {
         }
         StorageError::Invalid(_) => (StatusCode::BAD_REQUEST, "InvalidArgument"),
         StorageError::TooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "EntityTooLarge"),
-        StorageError::BadContent(_) => (StatusCode::BAD_REQUEST, "BadDigest"),
+        StorageError::BadContent(_) | StorageError::Vanished(_) => (StatusCode::BAD_REQUEST, "BadDigest"),
         // Not 408, after which browsers send the request again by themselves.
         StorageError::Aborted(_) => (StatusCode::BAD_REQUEST, "RequestTimeout"),
         StorageError::TooMany(_) => (StatusCode::SERVICE_UNAVAILABLE, "SlowDown"),
