@@ -13,7 +13,7 @@ use crate::catalog::{Collection, Index};
 use crate::command::{Command, WriteOp};
 use crate::draft::Draft;
 use crate::error::{Error, Result};
-use crate::fence::{RUNS, is_awaited};
+use crate::fence::{Awaited, RUNS};
 use crate::history::Author;
 use crate::index_entries;
 use crate::keys::{self, CollectionId, IndexId};
@@ -29,7 +29,7 @@ use crate::value::key::prefix_successor;
 use crate::value::{Path, encode_value, index_values};
 use crate::write::{Failure, Writer};
 
-/// The records of calls that one search passes over. Behind more of them, nothing expires until their trigger has advanced.
+/// The records of calls that one search passes over. Behind more of them, nothing expires until their triggers or notices have advanced.
 const AWAITED_MAX: usize = 20_000;
 
 /// The positions of a collection's time-to-live indexes that hold all their documents, with the time to live.
@@ -99,16 +99,16 @@ fn candidates(
     let direction = if descending { Direction::Backward } else { Direction::Forward };
     let range = expired_range(index, descending, expired_to)?;
     let mut ids: Vec<ByteBuf> = Vec::new();
-    let (mut bytes, mut awaited) = (0, 0);
+    let (mut bytes, mut passed, mut awaited) = (0, 0, Awaited::default());
     let mut cursor = snapshot.view.scan(Family::Index, &range, direction);
-    while ids.len() < STEP_DOCUMENTS_MAX && awaited < AWAITED_MAX && cursor.advance()? {
+    while ids.len() < STEP_DOCUMENTS_MAX && passed < AWAITED_MAX && cursor.advance()? {
         let id = index_entries::entry_id(index, cursor.key(), cursor.value())?;
         let document = snapshot.view.get(Family::Docs, &keys::document(collection.id, id))?;
         if &*collection.name == RUNS
             && let Some(record) = &document
-            && is_awaited(snapshot, &collection.env, record)?
+            && awaited.has(snapshot, &collection.env, record)?
         {
-            awaited += 1;
+            passed += 1;
             continue;
         }
         bytes += document.map_or(0, |document| document.len());

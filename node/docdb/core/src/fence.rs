@@ -10,7 +10,8 @@ mod awaited;
 use bson::{DateTime, RawDocument, RawDocumentBuf, cstr, rawdoc};
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::awaited::is_awaited;
+pub(crate) use self::awaited::Awaited;
+pub use self::awaited::notice_attempt;
 use crate::apply::{self, Executed, Place};
 use crate::change_log::ChangeKind;
 use crate::draft::Draft;
@@ -27,6 +28,10 @@ pub const LEVEL: u32 = 6;
 pub const RUNS: &str = "_sys.function_runs";
 /// The timers of functions. The database reads the `due` of each.
 pub const TIMERS: &str = "_sys.function_timers";
+/// The notices from WeChat. The database reads the `due_ms` and the `attempts` of each.
+pub const NOTICES: &str = "_sys.pay_notices";
+/// Their ascending index on `due_ms`.
+pub const NOTICES_BY_DUE: &str = "by_due";
 /// The field with the [token](Fence::token) of the only attempt that may write.
 pub const TOKEN: &str = "token";
 /// The mark, which nothing removes: the call's operation in the history, or an empty string while it has none.

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 pub(crate) use yunbase_base::state::notices::{ABANDONED_MS, NOTICES};
 use yunbase_base::system_store::{Index, Layout};
+use yunbase_docdb_core::fence::NOTICES_BY_DUE;
 use yunbase_protocol::level5;
 
 /// The `cloud.openapi` methods that an environment has added.
@@ -38,7 +39,7 @@ const REFUSAL_LIFE: Duration = Duration::from_secs(45 * 86_400);
 pub(crate) fn layout(collection: &str) -> Layout {
     let indexes = match collection {
         ORDERS => vec![Index::expiry("placed_at", ORDER_LIFE)],
-        NOTICES => vec![Index::of("by_due", &["due_ms"]), Index::expiry("finished_at", FINISHED_NOTICE_LIFE)],
+        NOTICES => vec![Index::of(NOTICES_BY_DUE, &["due_ms"]), Index::expiry("finished_at", FINISHED_NOTICE_LIFE)],
         LOOKUPS => vec![
             Index::of("by_due", &["due_ms"]),
             Index::of("by_failures", &["failures"]),
@@ -159,7 +160,7 @@ pub(crate) struct RefundNumbers {
     pub(crate) unanswered_at_ms: Option<i64>,
     /// The receipt of the call that got the outcome, until that call has returned or another has asked for the refund.
     #[serde(skip_serializing_if = "Option::is_none")]
-    run: Option<String>,
+    pub(crate) run: Option<String>,
 }
 
 impl RefundNumbers {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 /// The collection.
-pub const NOTICES: &str = "_sys.pay_notices";
+pub const NOTICES: &str = yunbase_docdb_core::fence::NOTICES;
 /// The `due_ms` of an abandoned or held notice, in the year 9999. Every release lists, retries and keeps such a notice.
 pub const ABANDONED_MS: i64 = 253_370_764_800_000;
 /// The id that selects all undone notices in a request to retry or discard.

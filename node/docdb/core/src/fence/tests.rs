@@ -3,10 +3,10 @@
 use bson::{Document, doc};
 
 use super::*;
-use crate::fixture::{COLLECTION, ENV, Fixture, count_op, raw};
+use crate::fixture::{COLLECTION, ENV, Fixture, count_op, fields, raw};
 use crate::history::Author;
 use crate::limits::STEP_DOCUMENTS_MAX;
-use crate::op::{FindOp, Op, OpReply, UpdateOp};
+use crate::op::{FindOp, IndexOptions, IndexSpec, Op, OpReply, UpdateOp};
 use crate::transaction::{Transaction, WrittenDocument};
 use crate::{Step, WritePlan};
 
@@ -111,4 +111,43 @@ fn a_takeover_stops_a_bulk_write_between_its_steps() {
     assert!(run(&db, bulk).is_err());
     let count = STEP_DOCUMENTS_MAX as u64;
     assert_eq!(db.read(&count_op(&doc! { "n": 1 })), Ok(OpReply::Counted { count }));
+}
+
+#[test]
+fn the_record_of_a_delivery_expires_only_after_its_notice_has_passed_it() {
+    for has_index in [true, false] {
+        let db = Fixture::with(&[]);
+        let create_index = |collection: &str, name: &str, keys: Document, expire_after_seconds| {
+            let index = IndexSpec { name: name.into(), fields: fields(&keys), unique: false };
+            let options = IndexOptions { expire_after_seconds, ..IndexOptions::default() };
+            db.write(Op::CreateIndexWith { collection: collection.into(), index, options }).unwrap();
+            db.finish_builds();
+        };
+        db.create(RUNS);
+        db.create(NOTICES);
+        create_index(RUNS, "expiry", doc! { "at": 1 }, Some(86_400));
+        if has_index {
+            create_index(NOTICES, NOTICES_BY_DUE, doc! { "due_ms": 1 }, None);
+        }
+        let run_of = |prefix: &str, notice: &str| format!("system/paid/{prefix}-{}", notice_attempt(notice, 0));
+        for (prefix, notice) in [
+            ("pay", doc! { "_id": "due", "attempts": 0_i64, "due_ms": 0_i64 }),
+            ("push", doc! { "_id": "push/held", "attempts": 0, "due_ms": 253_370_764_800_000_i64 }),
+            ("pay", doc! { "_id": "retried", "attempts": 1_i64, "due_ms": 5_i64 }),
+            ("pay", doc! { "_id": "finished", "attempts": 0_i64 }),
+        ] {
+            let id = run_of(prefix, notice.get_str("_id").unwrap());
+            db.write(insert(RUNS, &doc! { "_id": id, "at": DateTime::from_millis(0), "effect": "" })).unwrap();
+            db.write(insert(NOTICES, &notice)).unwrap();
+        }
+        let left_after_a_week = || {
+            for command in db.database.pending_expirations(7 * 86_400_000, 0).unwrap() {
+                db.apply(&command);
+            }
+            records(&db).iter().map(|record| record.get_str("_id").unwrap().to_owned()).collect::<Vec<_>>()
+        };
+        assert_eq!(left_after_a_week(), [run_of("pay", "due"), run_of("push", "push/held")]);
+        db.write(update(NOTICES, &doc! { "$unset": { "due_ms": "" } })).unwrap();
+        assert_eq!(left_after_a_week(), Vec::<String>::new());
+    }
 }

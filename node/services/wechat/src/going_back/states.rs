@@ -12,7 +12,7 @@ pub(crate) const UNDONE: &str = "held because a restore or an undo has taken bac
 /// That of a notice whose call has had an effect, and has not ended by itself.
 pub(crate) const CUT_OFF: &str = "held because its function was interrupted after it had an effect; check the order, then repeat the whole function with --retry, or complete its work by hand and --discard the notice";
 /// That of a notice of which the data has some writes, but perhaps not all.
-pub(crate) const PARTLY_UNDONE: &str = "held because the data may have only a part of what its function wrote, after a restore, an undo or an outage; check the order, then repeat the whole function with --retry, or complete its work by hand and --discard the notice";
+pub(crate) const PARTLY_UNDONE: &str = "held because the data may have only a part of what its function wrote, after a restore or an undo; check the order, then repeat the whole function with --retry, or complete its work by hand and --discard the notice";
 
 /// A filter, and the update for all records that match it.
 pub(crate) type Change = (Document, Document);

@@ -12,6 +12,7 @@ use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{Effect, FunctionCall, Source};
 use yunbase_base::functions::limits::TIMEOUT_S_MAX;
+use yunbase_docdb_core::fence::notice_attempt;
 use yunbase_docdb_core::history::Cause;
 use yunbase_insight::traces::{Span, span_of};
 
@@ -163,10 +164,10 @@ fn call_of(env: &str, function: &str, notice: &Notice) -> FunctionCall {
 }
 
 /// The id of the attempt that follows `attempts` others. The function's `SOURCE` is derived from its prefix.
+/// The database parses it, to keep the record of the call until the notice has passed that attempt.
 pub(crate) fn request_id(notice: &str, attempts: u32) -> String {
     let prefix = if notice.starts_with(PUSH_ID_PREFIX) { "push-" } else { "pay-" };
-    let digest = blake3::hash(notice.as_bytes()).to_hex();
-    format!("{prefix}{}-{}", &digest[..24], attempts + 1)
+    format!("{prefix}{}", notice_attempt(notice, attempts.into()))
 }
 
 fn no_route(kind: &str) -> String {

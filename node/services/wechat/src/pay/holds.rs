@@ -33,8 +33,6 @@ const POSTPONEMENT_MS_MAX: i64 = 600_000;
 /// Within these bounds, the pause before the next check equals the time for which the notice has been postponed.
 const PAUSE_MIN_MS: i64 = 1000;
 const PAUSE_MAX_MS: i64 = 30_000;
-/// The record of a call lasts a day. After a longer outage, nothing else would keep a call that was cut off from running again.
-const OVERDUE_MS: i64 = 12 * 3_600_000;
 /// For one request to the records or to WeChat Pay.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -46,9 +44,8 @@ impl Wechat {
 
     /// Holds a notice that is about to be repeated although some of its writes remain. Returns whether it must not be delivered now.
     pub(super) async fn hold_if_written(&self, env: &str, notice: &Notice) -> Result<bool> {
-        let is_overdue = notice.due_ms.is_some_and(|due_ms| self.clock.now_unix_ms() - due_ms > OVERDUE_MS);
         let mut has_writes = notice.was_partly_undone_at_level5();
-        if !(notice.may_have_writes || is_overdue || has_writes) {
+        if !(notice.may_have_writes || has_writes) {
             return Ok(false);
         }
         let (context, traced_from_ms) = (Context::of_node(env, Instant::now() + TIMEOUT), self.traced_from_ms());
@@ -64,9 +61,6 @@ impl Wechat {
             tracing::warn!(env, notice = notice.id, reason = PARTLY_UNDONE, "holding a payment notice");
             let (filter, update) = interrupt(unchanged, PARTLY_UNDONE);
             return self.update_notice(&context, filter, update).await.map(|_| true);
-        }
-        if !notice.may_have_writes {
-            return Ok(false);
         }
         let update = doc! { "$set": { "traced_from_ms": traced_from_ms }, "$unset": { "may_have_writes": "" } };
         Ok(!self.update_notice(&context, unchanged, update).await?)
