@@ -382,8 +382,10 @@ impl Calls {
         if is_logged {
             parts.log.add_for(&call.env, record, &call.caller);
         }
-        if outcome.is_ok()
-            && let Some(receipt) = key.receipt()
+        if let Some(receipt) = key.receipt()
+            && outcome
+                .as_ref()
+                .is_ok_and(|answer| call.source != Source::Http || !http::is_server_error(&answer.result))
         {
             Box::pin(receipt.give()).await;
         }

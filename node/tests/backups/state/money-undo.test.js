@@ -5,7 +5,7 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
-const { succeed } = require('../../lib/programs');
+const { succeed, write } = require('../../lib/programs');
 const { retry, until } = require('../../lib/wait');
 const { FEN, moneyShop } = require('./money-shop');
 const { PRELUDE } = require('./shop');
@@ -30,6 +30,12 @@ const OUTER = `${PRELUDE}exports.main = async ({ data, crashes }) => {
   if (crashes) process.exit(1);
   return result;
 };`;
+/** An HTTP function that refunds, itself or through `checkout`, and may fail afterwards. Its process survives that. */
+const SERVER = `${PRELUDE}require('http').createServer(async (incoming, response) => {
+  const { request, isNested, fails } = await require('stream/consumers').json(incoming);
+  const result = await (isNested ? cloud.callFunction({ name: 'checkout', data: { method: 'refund', request } }) : cloud.cloudPay.refund(request));
+  response.writeHead(fails ? 500 : 200).end(JSON.stringify(result));
+}).listen(process.env.PORT || 9000);`;
 const FUNCTIONS = {
   outer: { source: OUTER },
   late: { source: LATE, triggers: [{ name: 'late', type: 'change', collection: 'bookings', filter: { _id: 'waiting', state: 'paid' }, retries: 100 }] },
@@ -79,7 +85,7 @@ test('a refund whose call crashes before it is stored is not paid again under a 
   assert.equal((await refund('crashed-2', request)).resultCode, 'SUCCESS');
 });
 
-test('nor is that of a call without a key, or of its nested call', async () => {
+test('nor is that of a call without a key, of its nested call, or of an HTTP function', async () => {
   await notify(await order('unkeyed'));
   await delivered();
   const before = sent();
@@ -92,6 +98,19 @@ test('nor is that of a call without a key, or of its nested call', async () => {
   assert.notEqual((await nested('nested-2', true)).status, 0);
   assert.match((await nested('nested-3', false)).stdout, /`nested-2` of 200 fen .* was made/);
   assert.equal(sent(), before + 3);
+
+  write('server/scf_bootstrap', '#!/bin/sh\nexec node app.js\n');
+  await site.cli('fn', 'deploy', path.dirname(write('server/app.js', SERVER)));
+  const served = (outRefundNo, refundFee, more) => site.attempt(['fn', 'invoke', 'server', '-d', JSON.stringify({ request: request(outRefundNo, refundFee), ...more })]);
+  for (const [name, fen, isNested] of [['served', 300, false], ['relayed', 400, true]]) {
+    const earlier = sent();
+    assert.notEqual((await served(`${name}-1`, fen, { isNested, fails: true })).status, 0);
+    assert.match((await served(`${name}-2`, fen, { isNested })).stdout, new RegExp(`${name}-1. of ${fen} fen .* was made.*HTTP function.*; query the`));
+    assert.equal(sent(), earlier + 1);
+    await cloudPay('queryRefund', { outRefundNo: `${name}-1` });
+    await served(`${name}-2`, fen, { isNested });
+    assert.equal(sent(), earlier + 2);
+  }
 });
 
 test('an order that was paid while it was removed is credited once after the undo', async () => {

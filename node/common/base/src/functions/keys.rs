@@ -233,14 +233,15 @@ impl FunctionKeys {
         Some((key, KeyInUse { all, id, opened }))
     }
 
-    /// The receipt of the call with this key or, if that is nested, of the first call of its chain. `None` if this node does not run it.
+    /// The receipt of the call with this key or, if that is nested, of the first call of its chain. `None` if this node cannot see that
+    /// call return, because it runs elsewhere, has ended, or is a request to the server of an HTTP function.
     pub fn request_receipt(&self, id: &str) -> Option<Arc<Receipt>> {
         let all = self.map.keys_in_use().0.lock();
         let mut first = all.get(id)?;
         while let Some(parent) = all.values().find(|other| other.is_parent_of(first)) {
             first = parent;
         }
-        Some(first.receipt.get_or_init(Receipt::new).clone())
+        (first.payload.content.right.depth <= 1).then(|| first.receipt.get_or_init(Receipt::new).clone())
     }
 
     fn payload_for<T: Borrow<Grant>>(&self, function: Option<&str>, grant: T, call_id: Option<&str>) -> Payload<T> {
@@ -402,7 +403,7 @@ mod tests {
         assert_eq!([&first, &other, &nested].map(|key| key.receipt().is_some()), [true, false, false]);
         assert_eq!(receipt_of(&first_key), Some(id));
         drop(first);
-        assert_eq!(receipt_of(&first_key), None);
+        assert_eq!([&first_key, &nested_key].map(receipt_of), [None, None]);
     }
 
     #[test]

@@ -129,6 +129,13 @@ impl Calls {
     }
 }
 
+/// Whether the result of an HTTP trigger has a status of 500 or more, which is how a framework reports that its handler has thrown.
+pub(super) fn is_server_error(result: &[u8]) -> bool {
+    let result: serde_json::Value = serde_json::from_slice(result).unwrap_or_default();
+    let status = &result["statusCode"];
+    status.as_u64().or_else(|| status.as_str()?.parse().ok()).is_some_and(|status| status >= 500)
+}
+
 /// Callers and triggers know only the codes of functions.
 fn as_error_of_call(mut failure: Failure) -> Failure {
     failure.code = match failure.known_code() {
@@ -226,6 +233,12 @@ impl HttpFunctions for Calls {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_status_from_500_reports_a_failure() {
+        let results = [r#"{"statusCode":500}"#, r#"{"statusCode":"502"}"#, r#"{"statusCode":404}"#, "500", "{}"];
+        assert_eq!(results.map(|result| is_server_error(result.as_bytes())), [true, true, false, false, false]);
+    }
 
     #[test]
     fn a_path_that_the_version_lacks_is_not_open() {

@@ -4,6 +4,9 @@
 //! notice; a lookup does not change that. An interrupted request therefore errs towards a refusal. A restore or an undo makes the later refunds
 //! unanswered again, and for other calls it stays so until the call that got the result has returned.
 //! For the other calls of its function that had already arrived, a refund stays unanswered to their end.
+//!
+//! All requests to the server of an HTTP function share one key, so the node cannot tell which of them got a refund, or whether that one
+//! has ended well. Such a refund stays unanswered until it is queried or its notice is accepted.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -32,11 +35,15 @@ const RECEIPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// A concurrent request withdraws with three writes. It gets a second, because a function has three by default.
 const WITHDRAWAL_POLLS_MAX: u32 = 50;
 const WITHDRAWAL_PAUSE: Duration = Duration::from_millis(20);
+/// The `run` of a refund whose call has no receipt.
+const UNOBSERVED: &str = "unobserved";
 
 /// A refund that keeps equal ones from being sent.
 pub(super) struct Unanswered {
     pub(super) number: String,
     is_made: bool,
+    /// Whether its call had no receipt, so that a repetition by the same function would not answer it.
+    is_unobserved: bool,
 }
 
 /// A call of a function that asks for a refund. Two of one function that overlap may be a double tap, also if one waits for the other.
@@ -47,7 +54,7 @@ pub(super) struct Tap {
     arrived_at_ms: i64,
     /// It writes nothing after this time.
     until_ms: i64,
-    /// Shows whether it returns. An HTTP function has none.
+    /// Shows whether it returns. An HTTP function has none, nor has a function that it calls.
     receipt: Option<Arc<Receipt>>,
 }
 
@@ -73,6 +80,10 @@ impl Wechat {
         arguments: &Arguments,
         tap: &Tap,
     ) -> Result<Option<Unanswered>> {
+        // The key of a server is as old as its process. Its refunds keep each other out by their `run`.
+        if tap.receipt.is_none() {
+            return Ok(None);
+        }
         let filter = doc! {
             "mch_id": &key.mch_id,
             "fen": key.fen,
@@ -85,7 +96,7 @@ impl Wechat {
         let numbers = (out_trade_no.as_deref(), transaction_id.as_deref());
         let mut others = self.find_refunds(context, numbers, filter).await?.into_iter();
         let other = others.find(|other| other.out_refund_no != key.number);
-        Ok(other.map(|other| Unanswered { number: other.out_refund_no, is_made: true }))
+        Ok(other.map(|other| Unanswered::of(&other, true)))
     }
 
     /// The unanswered refunds of the same order and amount, of which the refund `key` could be a duplicate.
@@ -163,8 +174,7 @@ impl Wechat {
                 Ok(Err(refusal)) if refusal.is_not_found() && !may_arrive => continue,
                 _ => !other.refund_id.is_empty(),
             };
-            let number = other.out_refund_no.clone();
-            return Some(Unanswered { number, is_made });
+            return Some(Unanswered::of(other, is_made));
         }
         None
     }
@@ -190,9 +200,9 @@ impl Wechat {
         // In ascending order, so a request that must withdraw does not wait first.
         for mut stored in others.into_iter().map(Some) {
             while let Some(other) = stored {
-                let (number, is_made) = (other.out_refund_no, !other.refund_id.is_empty());
-                if is_made || number < key.number || polls == WITHDRAWAL_POLLS_MAX {
-                    return Ok(Some(Unanswered { number, is_made }));
+                let is_made = !other.refund_id.is_empty();
+                if is_made || other.out_refund_no < key.number || polls == WITHDRAWAL_POLLS_MAX {
+                    return Ok(Some(Unanswered::of(&other, is_made)));
                 }
                 polls += 1;
                 tokio::time::sleep(WITHDRAWAL_PAUSE).await;
@@ -215,9 +225,9 @@ impl Wechat {
             set.insert("stored_by_ms", until_ms);
             if let Some(receipt) = receipt {
                 receipt.add(self.mark_stored(context, ids, receipt.id.clone()));
-                set.insert("run", receipt.id.as_str());
-                unset.remove("run");
             }
+            set.insert("run", receipt.as_ref().map_or(UNOBSERVED, |receipt| receipt.id.as_str()));
+            unset.remove("run");
         }
         let update = doc! { "$set": set, "$unset": unset };
         let refunds = self.collection(context, REFUNDS);
@@ -240,9 +250,17 @@ impl Wechat {
 }
 
 impl Unanswered {
+    fn of(refund: &RefundNumbers, is_made: bool) -> Self {
+        Self { number: refund.out_refund_no.clone(), is_made, is_unobserved: refund.run.as_deref() == Some(UNOBSERVED) }
+    }
+
     pub(super) fn refusal(&self, key: &OrderKey) -> Refusal {
         let (earlier, number, fen) = (&self.number, &key.number, key.fen);
+        let remedy = if self.is_unobserved { "query" } else { "repeat or query" };
         let outcome = match self.is_made {
+            true if self.is_unobserved => {
+                "was made, and the app may not know that: the node cannot tell whether its call has stored the result, as in an HTTP function"
+            }
             true => {
                 "was made, and the app may not know that: a simultaneous call made it, its result did not arrive, its call failed, or a restore or an undo lost it"
             }
@@ -251,7 +269,7 @@ impl Unanswered {
         Refusal {
             code: "DUPLICATE_REFUND".to_owned(),
             message: format!(
-                "the refund `{number}` was not sent, because the refund `{earlier}` of {fen} fen for the same order {outcome}; repeat or query the `outRefundNo` `{earlier}`, and once that succeeds a further refund is accepted"
+                "the refund `{number}` was not sent, because the refund `{earlier}` of {fen} fen for the same order {outcome}; {remedy} the `outRefundNo` `{earlier}`, and once that succeeds a further refund is accepted"
             ),
             is_definite: true,
         }
