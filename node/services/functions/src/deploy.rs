@@ -6,6 +6,7 @@
 
 mod code;
 mod handover;
+mod moved_timers;
 mod overlap;
 mod ready;
 mod rollback;
@@ -42,6 +43,7 @@ use crate::sharing::Sharing;
 use crate::{changes, timers};
 pub(crate) use code::{Code, Package};
 use handover::Moved;
+use moved_timers::MovedTimers;
 use overlap::overlapped;
 use ready::Requirement;
 pub(crate) use ready::Warnings;
@@ -133,6 +135,7 @@ impl Deployer {
         }
         let position = (self.0.position)(scope.env.clone()).await?;
         let moved = Box::pin(self.moved_triggers(scope, &deployments)).await?;
+        let moved_timers = Box::pin(self.moved_timers(scope, &deployments)).await?;
         let mut commit = Changes::default();
         let (mut lives, mut added) = (Vec::new(), 0);
         let mut steps = Vec::new();
@@ -155,14 +158,14 @@ impl Deployer {
             let record = &live.version;
             commit.put(VERSIONS, &record.id, &NewVersion { record, replaced })?;
             commit.expect_none(VERSIONS, &live.version.id);
-            self.put_live(scope, &live, &before, (&position, &moved), &mut commit).await?;
+            self.put_live(scope, &live, &before, (&position, &moved, &moved_timers), &mut commit).await?;
             self.prune_versions(scope, &live, replaced, &mut commit).await?;
             lives.push(live);
         }
         if added > 0 {
             self.check_count(scope, added).await?;
         }
-        let commit = (!dry_run).then_some(commit);
+        let commit = (!dry_run).then_some((commit, moved_timers));
         let mut warnings = self.activate(scope, &lives, commit, Requirement::Loaded).await?;
         for Live { function, version } in &lives {
             // The versions are live, so a failure to search them must not fail the deploy.
@@ -206,7 +209,8 @@ impl Deployer {
         commit.expect_id(FUNCTIONS, name, &kept);
         commit.put(FUNCTIONS, name, &function)?;
         let live = Live { function, version };
-        self.activate(scope, std::slice::from_ref(&live), Some(commit), Requirement::Loaded).await?;
+        let commit = Some((commit, MovedTimers::new()));
+        self.activate(scope, std::slice::from_ref(&live), commit, Requirement::Loaded).await?;
         Ok(live)
     }
 
@@ -413,12 +417,13 @@ impl Deployer {
     }
 
     /// Adds a version's activation, timers, triggers and paths to `commit`. A new trigger starts at `position`, unless it has `moved`.
+    /// The `moved_timers` are left to the commit.
     async fn put_live(
         &self,
         scope: &Scope,
         live: &Live,
         before: &Before,
-        (position, moved): (&str, &Moved),
+        (position, moved, moved_timers): (&str, &Moved, &MovedTimers),
         commit: &mut Changes,
     ) -> Result<(), Failure> {
         let name = &live.function.name;
@@ -434,7 +439,11 @@ impl Deployer {
         let (mut timers, mut changes) = (before.timers.clone(), before.changes.clone());
         let now_ms = self.0.clock.now_unix_ms();
         for timer in &config.timers {
-            let earlier = timers.remove(&format!("{name}/{}", timer.name));
+            let id = format!("{name}/{}", timer.name);
+            let earlier = timers.remove(&id);
+            if moved_timers.contains_key(&id) {
+                continue;
+            }
             match timers::record(name, timer, earlier.as_ref(), now_ms) {
                 Some(record) if Some(&record) == earlier.as_ref() => {}
                 Some(record) => commit.put(TIMERS, &record.id, &record)?,
@@ -504,14 +513,14 @@ impl Deployer {
         &self,
         scope: &Scope,
         lives: &[Live],
-        commit: Option<Changes>,
+        commit: Option<(Changes, MovedTimers)>,
         requirement: Requirement,
     ) -> Result<Warnings, Failure> {
         let names: Vec<String> = lives.iter().map(|live| live.function.name.clone()).collect();
         let put = async {
             let warnings = self.prepare(scope, lives, requirement).await?;
-            if let Some(commit) = commit
-                && !self.0.store.commit(scope, commit).await?
+            if let Some((commit, moved_timers)) = commit
+                && !Box::pin(self.commit_moving(scope, commit, &moved_timers)).await?
             {
                 return Err(conflict(&names.join("`, `")));
             }

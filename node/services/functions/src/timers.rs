@@ -98,11 +98,14 @@ pub(crate) fn next(timer: &Timer, after_ms: i64, count: usize) -> Vec<i64> {
     std::iter::successors(schedule.next(after_ms), |due| schedule.next(*due)).take(count).collect()
 }
 
+pub(crate) fn has_same_times(one: &Timer, other: &Timer) -> bool {
+    one.cron == other.cron && one.time_zone == other.time_zone
+}
+
 /// The record that a deployment writes for a timer; `None` if it never runs again. A timer with an unchanged schedule
 /// continues from `before`, unless that is ahead.
 pub(crate) fn record(function: &str, timer: &Timer, before: Option<&TimerRecord>, now_ms: i64) -> Option<TimerRecord> {
-    let times = |timer: &Timer| (timer.cron.clone(), timer.time_zone.clone());
-    let before = before.filter(|before| times(&before.timer) == times(timer) && !is_ahead(before, now_ms));
+    let before = before.filter(|before| has_same_times(&before.timer, timer) && !is_ahead(before, now_ms));
     Some(TimerRecord {
         id: format!("{function}/{}", timer.name),
         function: function.to_owned(),
@@ -113,6 +116,21 @@ pub(crate) fn record(function: &str, timer: &Timer, before: Option<&TimerRecord>
         },
         taken: before.and_then(|before| before.taken),
     })
+}
+
+/// The record of a timer that continues `former`, which the same deploy removes. A time that this has claimed is not run again.
+pub(crate) fn successor(
+    function: &str,
+    timer: &Timer,
+    former: Option<&TimerRecord>,
+    now_ms: i64,
+) -> Option<TimerRecord> {
+    let Some((former, taken)) = former.and_then(|former| Some((former, former.taken?))) else {
+        return record(function, timer, former, now_ms);
+    };
+    let claimed_ms = taken.max(former.due).timestamp_millis();
+    let after_ms = if has_same_times(&former.timer, timer) { claimed_ms } else { claimed_ms.max(now_ms) };
+    record(function, timer, None, after_ms)
 }
 
 impl TimerRecord {

@@ -27,7 +27,7 @@ impl<T: DeserializeOwned> Kept<T> {
 }
 
 /// Changes that belong together.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Changes {
     transaction: Transaction,
 }

@@ -59,9 +59,16 @@ impl Deployer {
         // Guards against concurrent pruning.
         commit.expect_id(VERSIONS, &live.version.id, &version);
         let position = (self.0.position)(scope.env.clone()).await?;
-        self.put_live(scope, &live, &before, (&position, &super::Moved::new()), &mut commit).await?;
+        self.put_live(
+            scope,
+            &live,
+            &before,
+            (&position, &super::Moved::new(), &super::MovedTimers::new()),
+            &mut commit,
+        )
+        .await?;
         let lives = std::slice::from_ref(&live);
-        self.activate(scope, lives, Some(commit), Requirement::NotRefused).await?;
+        self.activate(scope, lives, Some((commit, super::MovedTimers::new())), Requirement::NotRefused).await?;
         Ok(live)
     }
 

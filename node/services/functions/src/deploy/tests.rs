@@ -317,3 +317,41 @@ async fn a_rollback_withholds_the_callers_that_were_listed_for_newer_code() {
     kit.deploy_with("repaired", false, |_| ()).await;
     assert_eq!(admitted().await, None);
 }
+
+#[tokio::test]
+async fn a_moved_timer_gets_only_the_times_that_the_former_function_has_not_claimed() {
+    for (new_name, is_claimed) in [("sweep", true), ("sweep", false), ("renamed", true)] {
+        let (kit, scope) = (Kit::new().await, scope());
+        let timer = |name: &str| crate::record::Timer {
+            name: name.to_owned(),
+            cron: "0 * * * * * *".to_owned(),
+            time_zone: timers::DEFAULT_ZONE.to_owned(),
+            missed: crate::record::Missed::Once,
+            message: String::new(),
+        };
+        let live = kit.deploy_with("old", false, |one| one.config.timers = vec![timer("sweep")]).await;
+        // The timer is an hour behind, as after an outage.
+        let kept = kit.store.get::<TimerRecord>(&scope, TIMERS, "pay/sweep").await.unwrap().unwrap();
+        let due_ms = kept.record.due.timestamp_millis() - 3_600_000;
+        let due = bson::DateTime::from_millis(due_ms);
+        let behind = TimerRecord { due, taken: is_claimed.then_some(due), ..kept.record.clone() };
+        kit.store.swap(&scope, TIMERS, "pay/sweep", &kept, behind).await.unwrap().unwrap();
+
+        let deployment = |name: &str, code, timers| Deployment {
+            name: name.to_owned(),
+            code,
+            config: VersionConfig { timers, ..live.version.config.clone() },
+            variables: BTreeMap::new(),
+            replaces_variables: true,
+            base: 0,
+            force: true,
+        };
+        let code = kit.upload("new").await;
+        let both = vec![deployment(NAME, Code::Live, Vec::new()), deployment("charge", code, vec![timer(new_name)])];
+        kit.deployer.deploy(&scope, both, "tester", false).await.unwrap();
+        let stored: Vec<TimerRecord> = kit.deployer.all(&scope, TIMERS, doc! {}, &[]).await.unwrap();
+        let stored: Vec<_> = stored.into_iter().map(|one| (one.id, one.due.timestamp_millis(), one.taken)).collect();
+        let expected_ms = if is_claimed { due_ms + 60_000 } else { due_ms };
+        assert_eq!(stored, [(format!("charge/{new_name}"), expected_ms, None)]);
+    }
+}
