@@ -60,6 +60,8 @@ pub enum Kind {
     IndexFailed,
     /// The value is the time of the next run, and the detail is the name of the timer.
     TimerAhead,
+    /// An environment in use has timers, and the policy has `timers` off.
+    TimersOff,
     /// The node refuses requests for lack of capacity.
     NodeOverloaded,
     /// A kind of a later release. It is ignored.

@@ -167,6 +167,10 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
                 "Trigger {detail} has not handled the changes since {time}. They are kept unless the disk fills. Check the function's logs and the policy `triggers`, or remove the trigger."
             ),
         ),
+        Kind::TimersOff => (
+            format!("The timers of environment {env} do not run"),
+            "The environment is in use, but its policy has `timers` off, as after a first `migrate`. Once the old environment's timers are removed, set `timers` to true in `policy` of yunbase.json, and deploy.".into(),
+        ),
         Kind::TimerAhead => (
             format!("A timer of function {subject} of environment {env} has stopped"),
             format!(
@@ -293,6 +297,10 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
             format!(
                 "触发器 {detail} 尚未处理 {time} 以来的变更。只要磁盘未满，这些变更就会保留。请检查该云函数的日志和策略 `triggers`，或删除该触发器。"
             ),
+        ),
+        Kind::TimersOff => (
+            format!("环境 {env} 的定时触发器没有运行"),
+            "该环境已在使用，但策略 `timers` 处于关闭状态，首次 `migrate` 之后即是如此。删除旧环境的定时触发器后，请在 yunbase.json 的 `policy` 中把 `timers` 设为 true，然后部署。".into(),
         ),
         Kind::TimerAhead => (
             format!("环境 {env} 的云函数 {subject} 的定时触发器已停止"),

@@ -1,20 +1,23 @@
-//! Probes the work that fails without a caller: database triggers, calls that were cut off, and index builds.
+//! Probes the work that fails without a caller: timers, database triggers, calls that were cut off, and index builds.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use bson::{RawDocumentBuf, rawdoc};
 use tokio::sync::Mutex;
 use yunbase_alerts::{Condition, Kind, Observation};
 use yunbase_api::failed_indexes::collections;
-use yunbase_base::call::Failure;
+use yunbase_base::call::{Failure, ReadLevel};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::policy::names::TRIGGERS;
+use yunbase_base::collections::{FUNCTION_LOGS, SESSIONS};
+use yunbase_base::policy::names::{TIMERS, TRIGGERS};
 use yunbase_base::system_store::{Scope, SystemStore, or_empty};
 use yunbase_docdb::backlog::{self, Lag};
 use yunbase_docdb::history::Request;
-use yunbase_functions::{NodeFunctions, Triggers};
+use yunbase_docdb::op::FindOp;
+use yunbase_functions::{NodeFunctions, Triggers, record};
 
 use crate::node::replication::Replication;
 use crate::node::services::Services;
@@ -23,6 +26,8 @@ use crate::node::services::Services;
 const TRIGGER_LAG_MS: i64 = 10 * 60 * 1000;
 /// Nothing tells that a call has been repaired, so its alert ends after this time.
 const CUT_OFF_ALERT_MS: i64 = 3_600_000;
+/// An environment is in use for this long after a call of a function.
+const IN_USE_MS: i64 = 86_400_000;
 
 pub(super) fn start(node: &Replication, services: &Services) {
     let (map, triggers) = (node.map.clone(), Triggers::of(&services.functions));
@@ -39,6 +44,11 @@ pub(super) fn start(node: &Replication, services: &Services) {
     services
         .alerts
         .probe("probe-cut-off", &[Kind::CallsCutOff], move || observe_cut_off(map.clone(), functions.clone()));
+
+    let (map, documents) = (node.map.clone(), services.documents.clone());
+    services
+        .alerts
+        .probe("probe-timers-off", &[Kind::TimersOff], move || observe_timers_off(map.clone(), documents.clone()));
 
     // Describing a collection samples each of its indexes, so this probe reads less often than the others.
     let pause = Duration::from_secs(node.config.alert_delay_s.get().into()) * 2;
@@ -120,6 +130,44 @@ async fn observe_cut_off(map: SharedMap, functions: NodeFunctions) -> Observatio
         let of =
             |(function, count): (String, i64)| Condition::of_env(Kind::CallsCutOff, &scope.env, count).about(&function);
         found.present.extend(counts.into_iter().map(of));
+    }
+    found
+}
+
+async fn has_any(
+    documents: &SystemStore,
+    scope: &Scope,
+    collection: &str,
+    filter: RawDocumentBuf,
+) -> Result<bool, Failure> {
+    let find = FindOp { filter, limit: Some(1), ..FindOp::default() };
+    let (found, _) = documents.find(scope, collection, find, ReadLevel::Stale).await?;
+    Ok(!found.is_empty())
+}
+
+/// Whether an environment has timers, and either a user's session or a recent call. Visitors have no sessions.
+async fn needs_timers(documents: &SystemStore, scope: &Scope) -> Result<bool, Failure> {
+    // The id of a batch of logs begins with its time.
+    let since = format!("{:013}", now_ms() - IN_USE_MS);
+    let recent = rawdoc! { "_id": { "$gte": since.as_str() } };
+    Ok(has_any(documents, scope, record::TIMERS, RawDocumentBuf::new()).await?
+        && (has_any(documents, scope, SESSIONS, RawDocumentBuf::new()).await?
+            || has_any(documents, scope, FUNCTION_LOGS, recent).await?))
+}
+
+async fn observe_timers_off(map: SharedMap, documents: SystemStore) -> Observation {
+    let mut found = Observation::default();
+    for scope in scopes(&map) {
+        // A restored copy is paused, and has the sessions of its original.
+        if map.allows(&scope.env, TIMERS) || !map.allows(&scope.env, TRIGGERS) {
+            continue;
+        }
+        let off = Condition::of_env(Kind::TimersOff, &scope.env, 0);
+        match needs_timers(&documents, &scope).await {
+            Ok(true) => found.present.push(off),
+            Ok(false) => {}
+            Err(_) => found.undecided.push(off),
+        }
     }
     found
 }

@@ -28,6 +28,7 @@ function placeOf({ kind, node, env, subject }: Alert): { to: Target; env?: strin
     case 'notices_refused':
       return { to: ['wechat', 'refused'], env };
     case 'outside_calls_paused':
+    case 'timers_off':
     case 'callers_unconfirmed':
       return { to: ['policy'], env };
     case 'dead_letters':
