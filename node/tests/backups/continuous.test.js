@@ -116,6 +116,8 @@ test('undoing the drop starts a new full backup, which has the collection', asyn
 
 test('a cluster at other addresses is restored from S3, and the sample Mini Program has the same users', async () => {
   const sample = await launch(site, 'o-ann');
+  const file = path.join(sample.project, 'yunbase.json');
+  fs.writeFileSync(file, JSON.stringify({ ...JSON.parse(fs.readFileSync(file, 'utf8')), otherFunctions: ['record'] }));
   await site.cli('deploy', sample.project);
   const ann = sample.start();
   ann.screen.find('.draft').type('Hello');

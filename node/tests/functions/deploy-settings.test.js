@@ -67,8 +67,9 @@ test('the function plugin of CloudBase Framework is applied, and a path that nee
   await yunbase.ok('deploy', folder);
   assert.equal((await (await get('/report/day')).json()).path, '/day');
   assert.match((await yunbase.ok('deploy', folder)).stderr, /nothing to change/);
+  await yunbase.ok('fn', 'delete', 'report', '--yes');
   const claiming = (name, route) => ({ [`${name}/index.js`]: SHOWING, [`${name}/config.json`]: { path: route } });
-  assert.match((await yunbase.run('deploy', write(claiming('thief', '/report')))).stderr, /already routed to function `report`/);
+  assert.match((await yunbase.run('deploy', write(claiming('thief', '/admin')))).stderr, /already routed to function `admin`/);
   assert.match((await yunbase.run('deploy', write({ ...claiming('one', '/x'), ...claiming('two', '/x/*') }))).stderr, /`one` and `two` both/);
 });
 
@@ -135,7 +136,7 @@ test('a renamed function takes over its change trigger, and each change reaches 
   // Triggers notice the pause within a second.
   await sleep(2000);
   await order('waiting');
-  assert.match((await shop.run('deploy', project({ deliver: { triggers } }))).stderr, /keep the folder `ship` for this deploy/);
+  assert.match((await shop.run('deploy', project({ deliver: { triggers } }))).stderr, /keep running: `ship` \(ordered\)[^]*keep its folder and deploy both together/);
   await shop.ok('deploy', project({ ship: { callers: [] }, deliver: { triggers } }));
   assert.match((await shop.run('fn', 'delete', 'ship', '--yes')).stderr, /`ship` has yet to handle the changes/);
   await shop.ok('policy', 'set', 'triggers=true');

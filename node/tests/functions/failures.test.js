@@ -120,16 +120,23 @@ test('a second rollback returns to the good version, and names its timer and the
   assert.equal((await attempt('fn', 'rollback', 'remind', '--dry-run')).status, 4);
 });
 
-test('a renamed function is not deployed beside the old one, which has the same timer', async () => {
+test('a function that has left the project stops a deploy while it has a timer, unless it is declared as that of another', async () => {
+  const [source, refusal] = ['exports.main = async () => 1', /keep running: `remind` \(daily\)[^]*yunbase fn delete NAME --env prod/];
   const triggers = [{ name: 'daily', type: 'timer', config: '0 0 9 * * * *' }];
-  await assert.rejects(deploy('renamed', 'exports.main = async () => 1', { triggers }), /`renamed` has the trigger `daily` of `remind`.*yunbase fn delete remind/);
+  await assert.rejects(deploy('renamed', source), refusal);
+  await assert.rejects(deploy('renamed', source, { triggers }, '--only', 'renamed'), refusal);
   assert.doesNotMatch(await cluster.cli('fn', 'list'), /renamed/);
+  await deploy('renamed', source, {}, '--only', 'renamed');
+  write('project/yunbase.json', JSON.stringify({ otherFunctions: ['remind'] }));
+  await deploy('renamed', source);
 });
 
-test('a deploy of the whole project warns of a function that has left it and still has a timer', async () => {
-  const warning = /function `remind` is not in this project, but its triggers still run: daily/;
-  assert.match(await deploy('sendReminders', 'exports.main = async () => 1'), warning);
-  assert.doesNotMatch(await deploy('sendReminders', 'exports.main = async () => 1', {}, '--only', 'sendReminders'), warning);
+test('timers that are off in an environment in use reach the alerts and doctor', async () => {
+  await cluster.cli('policy', 'set', 'timers=false');
+  await fires(/timers_off/);
+  assert.match(await doctor(), /timers do not run/);
+  await cluster.cli('policy', 'set', 'timers=true');
+  await ends(/timers_off/);
 });
 
 test('a second rollback of a site returns to the good version, and names its files', async () => {

@@ -102,14 +102,21 @@ function refusal(...words) {
   throw new Error(`expected \`yunbase ${words.join(' ')}\` to fail`);
 }
 
+/**
+ * Deploys only these functions of a folder, because those of other tests may have triggers.
+ * @param {string} folder
+ * @param {string[]} names
+ */
+const deployOnly = (folder, names) => cli('deploy', folder, ...names.flatMap((name) => ['--only', name]));
+
 /** Deploys functions of the Mini Program project, all at once. */
-const deployProject = (...names) => cli('deploy', project(names, install));
+const deployProject = (...names) => deployOnly(project(names, install), names);
 
 /**
  * The same with the runtime's SDK, which is much faster. For tests that are not about packages.
  * @param {string[]} names
  */
-const deployWithoutPackages = (...names) => cli('deploy', project(names, (own) => rmSync(path.join(own, 'package.json'), { force: true })));
+const deployWithoutPackages = (...names) => deployOnly(project(names, (own) => rmSync(path.join(own, 'package.json'), { force: true })), names);
 
 /** A folder with functions without packages: `{name: source}`, or `{name: {source, ...what config.json says}}`. */
 function folderOf(functions) {
@@ -123,7 +130,7 @@ function folderOf(functions) {
   return folder;
 }
 
-const deploy = (functions) => cli('deploy', folderOf(functions));
+const deploy = (functions) => deployOnly(folderOf(functions), Object.keys(functions));
 
 const run = `${Date.now().toString(36)}${process.pid.toString(36)}`.slice(-9);
 let names = 0;

@@ -27,6 +27,7 @@
 //! | `package` | packs a function's folder into one file and uploads it |
 //! | `plan` | compares the project with the live versions |
 //! | `rollout`, `activation` | execute the plan |
+//! | `left_behind` | refuses to leave the triggers of removed functions running |
 //! | `broken` | reports the functions that cannot be deployed |
 //! | `deployed` | the versions known to this project, so that other deployments are not silently overwritten |
 //! | `upload` | runs the project's `miniprogram-ci` |
@@ -40,6 +41,7 @@ mod dotenv;
 mod entry_module;
 mod function_entries;
 mod installer;
+mod left_behind;
 mod lenient_json;
 mod npm;
 mod npm_input;

@@ -61,7 +61,8 @@ async function deploy(sources, config = {}) {
     fs.writeFileSync(path.join(folder, name, 'index.js'), `exports.main = ${source};`);
     fs.writeFileSync(path.join(folder, name, 'config.json'), JSON.stringify(config));
   }
-  await cli('deploy', folder);
+  // The functions of other tests may have triggers.
+  await cli('deploy', folder, ...Object.keys(sources).flatMap((name) => ['--only', name]));
 }
 
 let turn = 0;

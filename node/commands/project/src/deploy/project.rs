@@ -48,6 +48,10 @@ pub(crate) struct Project {
     pub(super) notes: Vec<String>,
     /// Whether it has all functions of its folder, and not only some that were chosen.
     pub(super) is_whole: bool,
+    /// Its functions that were not chosen.
+    pub(super) unchosen: Vec<LocalFunction>,
+    /// The `otherFunctions` of the project file, even if this deploy does not apply that.
+    pub(super) others: Vec<String>,
 }
 
 impl Project {
@@ -174,7 +178,8 @@ impl Project {
             return Ok(self);
         }
         self.is_whole = false;
-        self.functions.retain(|one| names.contains(&one.name));
+        let all = std::mem::take(&mut self.functions);
+        (self.functions, self.unchosen) = all.into_iter().partition(|one| names.contains(&one.name));
         self.broken.retain(|one| names.contains(&one.name));
         self.only_functions()
     }

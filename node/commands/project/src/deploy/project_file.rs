@@ -38,6 +38,8 @@ pub(super) struct ProjectFile {
     pub(super) files: DeclaredFiles,
     pub(super) function_root: Option<String>,
     pub(super) functions: Named<FunctionEntry>,
+    /// Functions with triggers that are deployed from elsewhere.
+    pub(super) other_functions: Vec<String>,
     pub(super) preset: Option<Preset>,
     pub(super) policy: Named<Value>,
 }

@@ -14,6 +14,7 @@ use super::broken::{self, Broken};
 use super::dependencies::complete;
 use super::deployed::{Deployed, conflict};
 use super::installer::{Installer, Target};
+use super::left_behind;
 use super::package::{Package, Sent, check_main, overrides};
 use super::package_cache::cache;
 use super::plan::Change;
@@ -83,8 +84,7 @@ pub(crate) async fn roll_out(project: Project, environment: &Environment, how: H
     let patient = client.with_deadline(deadline.max(environment.deadline()));
     let live = by_name(client.functions().list().await?);
     unknown_names::note_functions(&project, &live);
-    unknown_names::refuse_copied_triggers(&project, &live)?;
-    unknown_names::warn_of_other_triggers(&project, &live);
+    left_behind::refuse(&project, &live, &environment.env)?;
     unknown_names::note_collections(&project, &client).await;
     let mut rollout = Rollout {
         live,
@@ -149,6 +149,11 @@ impl Rollout<'_> {
             }
         }
         drop(installer);
+        // A trigger moves only within one request, so the functions that exchange them go into the first batch.
+        let live = &self.live;
+        self.activation.due.sort_by_cached_key(|Due { request, .. }| {
+            !left_behind::changes_triggers(request.config.as_ref(), live.get(&request.name))
+        });
         self.announce();
         let changes_schema = self.schema.iter().flat_map(Schema::changes).chain(self.policy.change()).next().is_some();
         let mut deferred = Vec::new();

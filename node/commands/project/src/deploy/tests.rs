@@ -133,3 +133,35 @@ async fn a_placeholder_that_another_command_has_deployed_is_replaced() {
     bed.fake.functions().deploy_as("ann", "pay", "placeholder");
     assert_eq!(bed.changes(&[]).await, told(&[("login", "unchanged"), ("pay", "code")]));
 }
+
+#[tokio::test]
+async fn the_triggers_of_a_function_that_has_left_the_project_stop_a_deploy() {
+    let bed = Fixture::start().await;
+    let add = |name: &str| {
+        bed.write(&format!("cloud/{name}/index.js"), "exports.main = async () => 3");
+        let triggers = r#"{"triggers": [{"name": "daily", "type": "timer", "config": "0 0 9 * * * *"}]}"#;
+        bed.write(&format!("cloud/{name}/config.json"), triggers);
+    };
+    add("grant");
+    bed.run(&[]).await.unwrap();
+    // Two functions of the project may have equal triggers.
+    add("remind");
+    bed.run(&["--only", "remind"]).await.unwrap();
+
+    // A trigger that moves must leave its function in the same deploy.
+    bed.write("cloud/grant/config.json", "{}");
+    add("award");
+    assert_eq!(bed.run(&["--only", "award"]).await.unwrap_err().exit, Exit::Unsafe);
+
+    std::fs::remove_dir_all(bed.project().join("cloud/grant")).unwrap();
+    let error = bed.run(&["--force"]).await.unwrap_err();
+    assert_eq!(error.exit, Exit::Unsafe);
+    assert!(error.message.contains("keep running: `grant` (daily)\n"), "{error}");
+    bed.run(&["--only", "pay"]).await.unwrap();
+    assert_eq!(bed.run(&["--only", "award"]).await.unwrap_err().exit, Exit::Unsafe);
+    assert_eq!(bed.fake.functions().live("award"), 0);
+
+    bed.write("yunbase.json", r#"{"otherFunctions": ["grant"]}"#);
+    bed.run(&["--only", "award"]).await.unwrap();
+    assert_eq!(bed.fake.functions().live("award"), 1);
+}

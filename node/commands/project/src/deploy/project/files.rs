@@ -306,6 +306,8 @@ impl Files {
             root: self.root,
             functions,
             broken,
+            unchosen: Vec::new(),
+            others: self.file.as_ref().map(|file| file.other_functions.clone()).unwrap_or_default(),
             file: self.file,
             notes: self.notes,
             is_whole: true,
