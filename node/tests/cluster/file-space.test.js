@@ -3,12 +3,14 @@
 
 const assert = require('node:assert/strict');
 const { randomBytes } = require('node:crypto');
+const { once } = require('node:events');
 const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
-const { scratch } = require('../lib/programs');
-const { retry } = require('../lib/wait');
+const { scratch, write } = require('../lib/programs');
+const { retry, until } = require('../lib/wait');
 const { Site, filesIn } = require('../lib/operator');
+const { CountingBucket } = require('../backups/counting-bucket');
 
 const MIB = 1 << 20;
 const FILES = 12;
@@ -65,4 +67,29 @@ test('the replica check does not repeat while nothing happens', async () => {
 test('the expiry of anonymous users is off by default and needs at least a day', async () => {
   assert.match(await site.cli('policy', 'show'), /anonymous_idle_days.*unlimited/);
   await site.refuses(['policy', 'set', 'anonymous_idle_days=0'], 2, /at least 1/);
+});
+
+test('a backup is complete although a purge frees content that it has yet to read', async (t) => {
+  const [shop, bucket, release] = [new Site(27880), new CountingBucket(), new AbortController()];
+  Object.assign(shop.variables, { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' });
+  const [node] = await Promise.all([shop.bootstrap(), once(bucket.server.listen(0, '127.0.0.1'), 'listening')]);
+  t.after(() => bucket.server.close().closeAllConnections());
+  const repo = ['--repo', `s3://bucket/shop?endpoint=http://127.0.0.1:${bucket.server.address().port}`];
+  // A backup reads eight blocks of 4 MiB at once.
+  await shop.cli('storage', 'cp', write('video', randomBytes(40 * MIB)), ':video');
+  const released = once(release.signal, 'abort');
+  const isBlock = ({ key, bytes }) => key.includes('/objects/') && bytes >= MIB;
+  bucket.intercept = () => isBlock(bucket.requests.at(-1)) && released;
+  const backup = shop.attempt(['backup', 'create', ...repo]);
+  await until(() => bucket.requests.some(isBlock));
+  await shop.cli('storage', 'cp', write('video', 'the new video'), ':video');
+  await shop.cli('storage', 'purge', '--yes');
+  await until(() => allocated(node) < 4 * MIB, TIMING);
+  release.abort();
+
+  const { status, stderr } = await backup;
+  assert.equal(status, 0, stderr);
+  assert.deepEqual((await shop.rows('backup', 'list', ...repo)).map((one) => one.damaged_files), [undefined]);
+  await shop.cli('backup', 'restore', ...repo, '--as', 'copy', '--yes');
+  assert.equal(String(await shop.download('video', 'copy')), 'the new video');
 });

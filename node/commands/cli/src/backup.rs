@@ -239,7 +239,7 @@ fn confirm(yes: bool, change: ChangeArgs) -> Result<(), CliError> {
 
 fn row(stored: StoredBackup) -> Value {
     let backup = stored.info.unwrap_or_default();
-    json!({
+    let mut row = json!({
         "environment": backup.env,
         "id": backup.id,
         "from": shown(backup.from_ms),
@@ -248,7 +248,11 @@ fn row(stored: StoredBackup) -> Value {
         "changes": backup.changes,
         "timeline": stored.timeline,
         "cluster": stored.cluster,
-    })
+    });
+    if backup.damaged_files > 0 {
+        row["damaged_files"] = backup.damaged_files.into();
+    }
+    row
 }
 
 async fn create(

@@ -5,6 +5,7 @@ mod erased;
 mod listing;
 mod pages;
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -28,7 +29,7 @@ use crate::call_output::{self, discard_numbered};
 use crate::chain::Chain;
 use crate::cluster::{Cluster, Retrying, position};
 use crate::error::{Error, Result};
-use crate::format::{Collection, Event, Head, Item, Kind, Layout, Lineage, Segment, TakenBy, encode};
+use crate::format::{Collection, Event, Head, Id, Item, Kind, Layout, Lineage, Segment, TakenBy, encode};
 use crate::inventory::Inventory;
 use crate::lock::Lock;
 use crate::merge::{Unmerged, merge};
@@ -130,7 +131,7 @@ impl Archive {
             };
             let lock = Lock::for_backup(repository, env).await?;
             let mut pace = Pace::start(cluster.0.clone(), yield_time.min(YIELD_TIME_MAX));
-            let mut attempts = 1..FULL_ATTEMPTS_MAX;
+            let (mut attempts, mut missed) = (1..FULL_ATTEMPTS_MAX, HashSet::new());
             let outcome = loop {
                 let id = inventory.next_id();
                 let chain = Chain::new(repository, env, &id, (Head::default(), lineage.clone()));
@@ -138,7 +139,9 @@ impl Archive {
                 archive.copier.backlog = defers_files.then(|| archive.backlog.clone());
                 // Only the first attempt yields, because what interrupts it may have ended the continuous backup too.
                 let pace = std::mem::take(&mut pace);
-                match Box::pin(archive.copy(&lock, &inventory.chains, pace)).await {
+                // A backup that counts some files as damaged is better than none.
+                let missed = (!attempts.is_empty()).then_some(&mut missed);
+                match Box::pin(archive.copy(&lock, &inventory.chains, pace, missed)).await {
                     Err(Error::Interrupted(_)) if attempts.next().is_some() => {}
                     outcome => break outcome.map(|()| archive),
                 }
@@ -190,7 +193,17 @@ impl Archive {
     }
 
     /// `others` are the backups that the repository has, oldest first. `pace` does not apply to the changes.
-    async fn copy(&mut self, lock: &Lock, others: &[Chain], pace: Pace) -> Result<()> {
+    ///
+    /// With `missed`, the contents that earlier attempts could not read, the copy is interrupted if it misses any other. A purge
+    /// may have freed that content after its file was replaced, and then the next attempt does not need it.
+    async fn copy(
+        &mut self,
+        lock: &Lock,
+        others: &[Chain],
+        pace: Pace,
+        missed: Option<&mut HashSet<Id>>,
+    ) -> Result<()> {
+        self.copier.missed = Some(Arc::default());
         let mut copier = self.copier.clone();
         copier.cluster = Retrying(pace.apply(copier.cluster.0));
         copier.repository = copier.repository.with_pace(pace);
@@ -206,6 +219,13 @@ impl Archive {
             base
         };
         let (base, ()) = tokio::try_join!(copy, self.follow_copy(is_done))?;
+        if let (Some(now), Some(missed)) = (self.copier.missed.take(), missed) {
+            let known = missed.len();
+            missed.extend(now.lock().await.drain());
+            if missed.len() > known {
+                return Err(Error::Interrupted("the content of a file was freed before it was copied"));
+            }
+        }
 
         let head = &mut self.chain.head;
         for page in base.iter().flat_map(|collection| &collection.pages) {

@@ -1,11 +1,12 @@
 //! Copies documents and their chunks to a repository, unless it has them already.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use bson::RawDocument;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde_bytes::{ByteBuf, Bytes};
-use tokio::sync::Semaphore;
+use tokio::sync::{Mutex, Semaphore};
 use yunbase_protocol::proto::{BackupDocument, Extent, ReadBlockRequest};
 
 use super::pages::{Earlier, short_hash};
@@ -33,6 +34,8 @@ pub(super) struct Copier {
     pub(super) backlog: Option<Arc<Backlog>>,
     /// Set only for the full copy, which holds the lock throughout.
     pub(super) earlier: Arc<Earlier>,
+    /// Collects the contents that the cluster no longer had. Set only until the full copy ends.
+    pub(super) missed: Option<Arc<Mutex<HashSet<Id>>>>,
 }
 
 impl Copier {
@@ -44,6 +47,7 @@ impl Copier {
             blocks: Arc::new(Semaphore::new(BLOCKS_AT_ONCE)),
             backlog: None,
             earlier: Arc::default(),
+            missed: None,
         }
     }
 
@@ -132,6 +136,9 @@ impl Copier {
         let copies = blocks.map(|block| self.block(&extent, block, content.block(block)));
         let copied: Vec<bool> = copies.buffered(BLOCKS_AT_ONCE).try_collect().await?;
         let is_lost = copied.contains(&false);
+        if is_lost && let Some(missed) = &self.missed {
+            missed.lock().await.insert(content.id);
+        }
         Ok(Content { is_lost, ..content })
     }
 

@@ -7,7 +7,7 @@
 //!   until their requests have timed out, and then for a write in every group, which follows them in the log.
 //! * **Unknown environments and nodes.** All nodes must know the same ones.
 //! * **Backups.** A backup reads chunks after their manifests, so a pass that nobody asked for waits until no backup is
-//!   reading. A purge does not, because a backup can take days. The backup records the content that it misses as lost.
+//!   reading. A purge does not, because a backup can take days. A full copy that misses content starts over.
 //!
 //! A download of a file that has been replaced or purged is not protected, and fails.
 
