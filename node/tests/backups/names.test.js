@@ -5,6 +5,7 @@ const assert = require('node:assert/strict');
 const path = require('node:path');
 const { before, describe, test } = require('node:test');
 const { scratch, write } = require('../lib/programs');
+const { until } = require('../lib/wait');
 const { Site } = require('../lib/operator');
 
 async function post(url, body, headers) {
@@ -12,7 +13,17 @@ async function post(url, body, headers) {
   return response.json();
 }
 
-const signIn = (site, name) => post(`${site.url}/auth/v1/signin/anonymously`, { client_id: name }, { 'x-device-id': 'a-test-device' });
+/** Repeats the request while the node asks for that, as it may on a busy machine. */
+const signIn = (site, name) => until(async () => {
+  const answer = await post(`${site.url}/auth/v1/signin/anonymously`, { client_id: name }, { 'x-device-id': 'a-test-device' });
+  return answer.error !== 'unavailable' && answer;
+}, { failOnError: true });
+
+async function tokenOf(site, name) {
+  const answer = await signIn(site, name);
+  return answer.access_token ?? assert.fail(JSON.stringify(answer));
+}
+
 const web = (url, env, token, action, members) => post(`${url}/web?env=${env}`, { action, env, access_token: token, ...members });
 const keyOf = ({ secretId, secretKey }) => `${secretId}.${secretKey}`;
 const PAY = { collectionName: 'pay', query: '{}' };
@@ -37,7 +48,7 @@ describe('the successor of a purged environment', () => {
     await inShop('rules', 'set', '_sys.files', mode);
     const source = 'exports.main = async () => ({ secretId: process.env.TENCENTCLOUD_SECRETID, secretKey: process.env.TENCENTCLOUD_SECRETKEY });';
     await inShop('fn', 'deploy', path.dirname(write('key/index.js', source)));
-    user = (await signIn(site, 'shop')).access_token;
+    user = await tokenOf(site, 'shop');
     return group;
   }
 
@@ -183,7 +194,7 @@ describe('a copy', () => {
     await site.cli('env', 'delete', 'prod', '--yes');
     assert.deepEqual(await reached(), [null, null, null]);
     assert.equal((await web(site.url, 'prod', keyOf(site), 'database.getDocument', PAY)).code, 'INVALID_ENV');
-    const { access_token } = await signIn(site, 'drill');
+    const access_token = await tokenOf(site, 'drill');
     assert.equal((await web(site.url, 'prod', access_token, 'database.getDocument', PAY)).code, undefined);
     await site.cli('env', 'restore', 'prod');
     assert.deepEqual(await reached(), ['prod', 'prod', null]);
@@ -193,7 +204,7 @@ describe('a copy', () => {
     await site.cli('env', 'delete', 'prod', '--yes');
     await site.cli('env', 'purge', 'prod', '--yes');
     assert.deepEqual(await reached(), [null, null, null]);
-    const { access_token } = await signIn(site, 'drill');
+    const access_token = await tokenOf(site, 'drill');
     assert.equal((await web(site.url, 'prod', access_token, 'database.getDocument', PAY)).code, undefined);
     for (const added of [true, false]) assert.equal((await site.value('env', 'alias', 'add', 'prod', '--env', 'drill')).added, added);
     assert.deepEqual(await reached(), ['drill', null, 'drill']);
