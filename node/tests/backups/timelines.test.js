@@ -68,6 +68,54 @@ test('what only the lost timeline has is restored: a revocation, and an environm
   assert.deepEqual((await site.rows('backup', 'restore', ...manual, '--dry-run')).map(({ environment }) => environment), ['_cluster', 'copy', 'late', 'prod']);
 });
 
+test('a restore in place repeats the revocations of the lost timeline, and keeps an owner', async () => {
+  const [shop, place, snapshot] = [new Site(24380), ['--repo', path.join(scratch, 'revocations')], path.join(scratch, 'snapshot')];
+  const server = await shop.bootstrap();
+  const copy = async (from, to) => {
+    await stop(server);
+    fs.rmSync(to, { recursive: true, force: true });
+    fs.cpSync(from, to, { recursive: true });
+    await shop.restart(server);
+  };
+  const post = async (route, body) => (await fetch(shop.url + route, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) })).json();
+  const signIn = () => post('/auth/v1/signin/anonymously', { client_id: 'prod' });
+  const refreshes = async ({ refresh_token }) => 'access_token' in await post('/auth/v1/token', { client_id: 'prod', grant_type: 'refresh_token', refresh_token });
+  const ticketKey = async () => JSON.parse(await shop.cli('auth', 'ticket-key', 'create')).private_key_id;
+  const addOperator = async (name, role) => ({ name, password: (await shop.value('operator', 'add', name, '--role', role)).password });
+  const enters = async (operator) => 'access_token' in await post('/operators/v1/sign-in', operator);
+
+  await shop.cli('policy', 'set', 'sign_in.anonymous=true');
+  const [kept, ended, keptKey, deletedKey] = [await signIn(), await signIn(), await ticketKey(), await ticketKey()];
+  const [owner, leaver, stayer] = [await addOperator('first', 'owner'), await addOperator('leaver', 'developer'), await addOperator('stayer', 'viewer')];
+  const { secret_id } = await shop.value('key', 'create');
+  await copy(server.data, snapshot);
+
+  await shop.cli('user', 'revoke', ended.sub);
+  await shop.cli('auth', 'ticket-key', 'delete', deletedKey);
+  await shop.cli('key', 'delete', secret_id);
+  const planted = await addOperator('planted', 'owner');
+  for (const name of ['first', 'leaver']) await shop.cli('operator', 'remove', name);
+  const { timeline } = (await shop.rows('backup', 'create', ...place, '--all')).find(({ environment }) => environment === 'prod');
+  await copy(snapshot, server.data);
+
+  const [newer, newerKey] = [await signIn(), await ticketKey()];
+  const words = ['backup', 'restore', ...place, '--timeline', timeline, '--yes'];
+  await shop.refuses(words, 6, /nothing was restored: .*yunbase operator add/);
+  await shop.cli(...words, '--as', 'copy');
+  assert.deepEqual([await enters(owner), await enters(leaver)], [true, true]);
+  const successor = await addOperator('successor', 'owner');
+  await shop.refuses(words, 0, new RegExp(`revoked: ${deletedKey}\n[^]*newer passwords: first, leaver\n`));
+
+  assert.deepEqual([await refreshes(kept), await refreshes(ended), await refreshes(newer)], [true, false, true]);
+  const ticketKeys = await shop.cli('auth', 'ticket-key', 'list');
+  assert.deepEqual([keptKey, deletedKey, newerKey].map((id) => ticketKeys.includes(id)), [true, false, true]);
+  assert.equal((await shop.cli('key', 'list')).includes(secret_id), false);
+  for (const operator of [owner, leaver, planted, stayer, successor]) {
+    assert.equal(await enters(operator), [stayer, successor].includes(operator), operator.name);
+  }
+  await stop(server);
+});
+
 test('a clone that runs beside the original never mixes its writes in', async () => {
   await copyDisk(node.data, image);
   const config = fs.readFileSync(node.config, 'utf8').replaceAll(':2431', ':2433').replace(node.data, image);

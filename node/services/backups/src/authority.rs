@@ -89,6 +89,8 @@ enum Step {
     ForgetDeliveries,
     /// Adds the restored records of a collection to the present ones.
     Merge(&'static str),
+    /// Removes the present credentials that the restored timeline has revoked since the cluster left it.
+    LostRevocations,
 }
 
 const ON_USERS: [Pass; 3] = [Pass::Credentials, Pass::AddedIdentities, Pass::RemovedIdentities];
@@ -179,6 +181,7 @@ impl LocalCluster {
                     steps.push(Step::Merge(BANS));
                 }
                 steps.push(Step::Compare(target.clone(), Pass::OrphanedSessions));
+                steps.push(Step::LostRevocations);
             }
             Some(_) if has_original => {
                 let revocable = state::of_environments().filter(|row| row.restore == Restore::Revocable);
@@ -318,6 +321,7 @@ impl Reconciliation<'_> {
                 Box::pin(removed).await.map(|()| Vec::new())
             }
             Step::Merge(name) => Box::pin(self.merge(name, after)).await,
+            Step::LostRevocations => Box::pin(self.remove_revoked(after)).await,
         }
     }
 

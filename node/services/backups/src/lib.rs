@@ -5,6 +5,7 @@
 //! | `source`, `history` | reads an environment for a backup, and identifies its history |
 //! | `area`, `target` | the hidden area of a restore, and writing to it |
 //! | `authority`, `finish` | keeps the present credentials; adopts the area or cancels the restore |
+//! | `lost_timelines` | revokes the access of operators that a lost timeline has revoked |
 //! | `erasures`, `unhandled` | repeats erasures of users; lists the changes that triggers had not handled |
 //! | `settings`, `carried`, `aliases` | the parts of an environment that are stored in group 0 |
 //! | `data_service` | offers all of these to the command line |
@@ -27,6 +28,7 @@ mod finish;
 mod folder;
 mod health;
 mod history;
+mod lost_timelines;
 mod recovery_file;
 mod restore_job;
 mod restore_service;

@@ -13,7 +13,7 @@ use yunbase_base::policy::names::{APPSECRET, FILES_URL, OUTSIDE_CALLS, TRIGGERS}
 use yunbase_base::policy::{POLICIES, Policy, PolicyRecord};
 use yunbase_base::secret_box::SecretBox;
 use yunbase_base::system_store::{Changes, raw};
-use yunbase_repository::{CLUSTER, restored_policy};
+use yunbase_repository::{CLUSTER, LostTimeline, restored_policy};
 
 use super::LocalCluster;
 use super::aliases::Precedence;
@@ -45,6 +45,9 @@ pub(super) struct Settings {
     /// The other documents of the cluster that the table of state declares.
     #[serde(default)]
     documents: Carried,
+    /// Never in a repository: a restore adds the timelines whose revocations the cluster must repeat.
+    #[serde(default, skip_serializing)]
+    lost_timelines: Vec<LostTimeline>,
 }
 
 fn invalid(message: String) -> Failure {
@@ -125,6 +128,7 @@ impl LocalCluster {
     /// removed on purpose. Revocations hold in any cluster.
     pub(super) async fn import_cluster(&self, settings: Settings, changes: &mut Changes) -> Result<(), Failure> {
         let (store, is_own) = (self.store(), settings.cluster_id == self.cluster_id());
+        Box::pin(self.revoke_lost(&settings.lost_timelines, changes)).await?;
         let revoked = settings.documents.get(REVOKED_KEYS).into_iter().flatten();
         let revoked: Vec<_> = revoked.filter_map(|key| key.get("_id").cloned()).collect();
         let mut imported = self.imported_from(&settings.cluster_id).await?;

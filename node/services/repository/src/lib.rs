@@ -58,6 +58,7 @@ pub use self::restore::{
     UNHANDLED_PREFIX, Unhandled, records_of_ban, trigger_position, with_secrets_of,
 };
 pub use self::restore::{Everything, Restore, restored_policy};
+pub use self::restore::{LOCKS_OUT, LostTimeline, OPERATOR_LINKS, OperatorAccess, REVOKED_PREFIX};
 pub use archive::Archive;
 pub use cluster::{CLUSTER, Cluster, MESSAGE_BYTES_MAX};
 pub use drill::sample::SAMPLE_BYTES;

@@ -13,6 +13,7 @@ mod everything;
 mod later;
 mod load;
 mod losses;
+mod lost;
 mod moment;
 mod names;
 mod notes;
@@ -53,6 +54,8 @@ pub use self::erasures::{ERASURE_PREFIX, ERASURES_LOADED};
 pub use self::everything::Everything;
 use self::load::Loader;
 use self::losses::Losses;
+use self::lost::Lost;
+pub use self::lost::{LOCKS_OUT, LostTimeline, OPERATOR_LINKS, OperatorAccess, REVOKED_PREFIX};
 use self::notes::{USERS, Users, documents_of};
 use self::payments::Payments;
 pub use self::policy::restored_policy;
@@ -106,6 +109,7 @@ pub struct Restore {
     settings: Bytes,
     /// The erasures of users that the repository has from after the moment.
     erasures: Erasures,
+    lost: Lost,
     payments: Payments,
     deliveries: Deliveries,
     written: Written,
@@ -123,6 +127,7 @@ impl Restore {
             let (mut restore, users) = Self::read(repository, Retrying(cluster), request).await?;
             restore.refuse_fallback(request)?;
             Box::pin(restore.revoke_in_settings()).await?;
+            Box::pin(restore.find_lost_revocations()).await?;
             // A drill never finishes its restore.
             if restore.chain.env != CLUSTER && !crate::drill::is_scratch(&restore.plan.target) {
                 let (erasures, damaged) = restore.later_erasures().await?;
@@ -229,6 +234,7 @@ impl Restore {
             only: (!only.is_empty()).then(|| only.clone()),
             settings,
             erasures: Erasures::new(),
+            lost: Lost::default(),
             payments: Payments::new(),
             deliveries,
             written,
@@ -329,6 +335,7 @@ impl Restore {
             documents.push(doc! { "_id": format!("{UNHANDLED_PREFIX}{number:08}"), "change": change });
         }
         documents.extend(Box::pin(self.list_undone()).await?);
+        documents.extend(self.list_revoked());
         let marker = self.marker();
         let writes = documents.iter().filter_map(|document| {
             let (document, contents) = (document.to_vec().ok()?.into(), Vec::new());
@@ -358,15 +365,17 @@ impl Restore {
             Box::pin(self.write_later_payments()).await?;
             self.write_marker().await?;
         }
-        let request = ReconcileRestoreRequest {
-            restore: Some(self.id.clone()),
-            source: self.chain.env.clone(),
-            settings: self.settings.clone(),
+        let settings = match &self.lost.of_cluster {
+            Some(lost) if self.chain.env == CLUSTER => lost.added_to(&self.settings)?,
+            _ => self.settings.clone(),
         };
+        let request =
+            ReconcileRestoreRequest { restore: Some(self.id.clone()), source: self.chain.env.clone(), settings };
         while !self.cluster.reconcile_restore(request.clone()).await?.is_done {}
         let ReconcileRestoreRequest { restore, source, settings } = request;
         let finish = FinishRestoreRequest { restore, steps, source, settings };
-        self.cluster.finish_restore(finish).await.map(drop)
+        self.cluster.finish_restore(finish).await?;
+        Box::pin(self.revoke_in_cluster()).await
     }
 
     /// Applies a definition, waits for its indexes, and returns what could not be applied.

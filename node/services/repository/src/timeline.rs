@@ -96,19 +96,35 @@ pub(crate) fn is_lost(chain: &Chain, live: &DescribeHistoryResponse) -> bool {
     live.cluster == chain.cluster() && live.origin.is_empty() && live.deletion.is_empty()
 }
 
+/// A timeline that an environment has left through a rollback, a clone or a recovery.
+pub(crate) struct Left {
+    /// Its last backup.
+    pub(crate) end: Chain,
+    /// It diverged from the present timeline at this time or earlier.
+    pub(crate) shared_until_ms: i64,
+}
+
 /// The last backup of each timeline that `env` has left through a rollback, a clone or a recovery.
 pub async fn diverged(repository: &Repository, env: &str, cluster: Arc<dyn Cluster>) -> Result<Vec<StoredBackup>> {
-    let cluster = Retrying(cluster);
+    let all = left(repository, env, &Retrying(cluster)).await?;
+    Ok(all.iter().map(|one| one.end.stored()).collect())
+}
+
+pub(crate) async fn left(repository: &Repository, env: &str, cluster: &Retrying) -> Result<Vec<Left>> {
     let chains = Inventory::read(repository, env).await?.chains;
-    let (live, branch) = (cluster.history(env, &[]).await?, present_branch(&cluster, &chains).await?);
+    let (live, branch) = (cluster.history(env, &[]).await?, present_branch(cluster, &chains).await?);
     // An origin ends with the time at which the environment was created.
     let created = live.origin.rsplit('/').next();
+    let is_current = |chain: &Chain| chain.head.origin == live.origin && chain.lineage.branch == branch;
+    let present_from_ms = chains.iter().filter(|one| is_current(one)).map(|one| one.head.from_ms).min();
     let mut left = Vec::new();
     for end in ends(&chains) {
         let is_same_env = end.cluster() == live.cluster && end.head.origin.rsplit('/').next() == created;
-        let is_current = end.head.origin == live.origin && end.lineage.branch == branch;
-        if (is_same_env || is_lost(end, &live)) && !is_current && !relation(&cluster, end).await?.is_present() {
-            left.push(end.stored());
+        if (is_same_env || is_lost(end, &live)) && !is_current(end) && !relation(cluster, end).await?.is_present() {
+            // A clone goes on beside its original, but the two had diverged before the younger timeline began.
+            let from_ms = chains.iter().filter(|one| one.shares_timeline(end)).map(|one| one.head.from_ms).min();
+            let younger_from_ms = present_from_ms.unwrap_or(i64::MAX).max(from_ms.unwrap_or(i64::MAX));
+            left.push(Left { end: end.clone(), shared_until_ms: end.head.until_ms.min(younger_from_ms) });
         }
     }
     Ok(left)

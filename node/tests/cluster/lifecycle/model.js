@@ -69,6 +69,8 @@ class Model {
   /** The last restorable moment of each name, unless a schedule may have passed it. @type {Record<string, number>} */
   newest = {};
   wasCloned = false;
+  /** Whether a rollback has undone a revocation. A restore repeats it only if a backup has seen it, which the model cannot tell. */
+  hasLostRevocation = false;
   /** All access tokens that were ever issued. @type {{id: number, env: string, issuer: number, user: number}[]} */
   tokens = [];
   /** All secret keys that were ever issued. @type {{id: number, env: string}[]} */
@@ -151,6 +153,18 @@ class Model {
     this.newest = Object.fromEntries(Object.entries(this.newest).filter(([, moment]) => moment === id));
   }
 
+  /** Takes the disk back to its image. */
+  rollBack() {
+    const image = /** @type {Disk} */ (this.image);
+    const [before, after] = [this.disk, image].map(({ live, deleted }) => [...Object.values(live), ...Object.values(deleted)]);
+    const credentials = (/** @type {Environment} */ one) => [...one.sessions.map(({ id }) => id), ...one.ticketKeys, ...one.keys];
+    const revocations = (/** @type {Environment} */ one) => Object.entries({ ...one.removed, ...one.users })
+      .filter(([, { disabled, resets }]) => disabled || resets).map(([uid, { disabled, resets }]) => `${uid}/${disabled}/${resets}`);
+    const [valid, known] = [before.flatMap(credentials), after.flatMap(revocations)];
+    this.hasLostRevocation ||= after.flatMap(credentials).some((id) => !valid.includes(id)) || before.flatMap(revocations).some((one) => !known.includes(one));
+    Object.assign(this.disk, structuredClone(image));
+  }
+
   /** The environments whose revocations a restore keeps, by rising precedence. @param {string} env @param {string} target */
   presents(env, target) {
     return [this.live[env] ?? this.disk.deleted[env], this.live[target]].filter(Boolean);
@@ -162,7 +176,7 @@ class Model {
    */
   isRestorable({ env, target = env, moment }) {
     const content = this.contentAt(env, moment);
-    return content && [...this.erasuresEver[env] ?? []].every((id) => [content, ...this.presents(env, target)].some(({ erasures }) => erasures[id]));
+    return content && !this.hasLostRevocation && [...this.erasuresEver[env] ?? []].every((id) => [content, ...this.presents(env, target)].some(({ erasures }) => erasures[id]));
   }
 
   /**

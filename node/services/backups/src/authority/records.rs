@@ -16,7 +16,7 @@ use yunbase_base::system_store::{Changes, Page, Scope, raw, unexpected};
 use yunbase_cluster::personal_data::Erasure;
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::transaction::WrittenDocument;
-use yunbase_repository::{ERASURE_PREFIX, Returning, UNHANDLED_PREFIX, Unhandled, records_of_ban};
+use yunbase_repository::{ERASURE_PREFIX, REVOKED_PREFIX, Returning, UNHANDLED_PREFIX, Unhandled, records_of_ban};
 
 use super::owners::written;
 use super::{Reconciliation, text};
@@ -171,6 +171,20 @@ impl Reconciliation<'_> {
         let page = self.read_marker::<Note>(ERASURE_PREFIX, after).await?;
         for Note { erasure } in page.records {
             self.cluster.erase_again(self.area, erasure, self.is_whole).await?;
+        }
+        Ok(page.next)
+    }
+
+    pub(super) async fn remove_revoked(&self, after: Vec<u8>) -> Next {
+        #[derive(Deserialize)]
+        struct Note {
+            collection: String,
+            ids: Vec<String>,
+        }
+        let page = self.read_marker::<Note>(REVOKED_PREFIX, after).await?;
+        let (store, present) = (self.cluster.documents(), scope(&self.area.env));
+        for Note { collection, ids } in page.records {
+            store.remove_all(&present, &collection, doc! { "_id": { "$in": ids } }).await?;
         }
         Ok(page.next)
     }

@@ -222,7 +222,7 @@ impl Candidates<'_> {
             notes.extend(note(DAMAGED_NOTE, &text, vec![id]));
         }
         if matches!(self.relation(chosen), Relation::Diverged | Relation::Foreign) {
-            let text = "check the keys, operators and sessions that were revoked, because this cluster does not continue the timeline of the backup";
+            let text = "this cluster does not continue the timeline of the backup";
             notes.extend(note(super::OTHER_HISTORY, text, vec![chosen.timeline()]));
         }
         let others = timeline::ends(&self.chains).into_iter();

@@ -155,6 +155,14 @@ impl Everything {
             everything.skipped.push((env.clone(), reason));
         }
         names::note_unrecorded_precedence(&mut everything.restores);
+        // These may revoke the caller's own access, so they wait for the restore of the cluster, which runs last.
+        if let [first, others @ ..] = everything.restores.as_mut_slice()
+            && first.chain.env == CLUSTER
+        {
+            for lost in others.iter_mut().filter_map(|other| other.lost.of_cluster.take()) {
+                first.lost.of_cluster = Some(lost);
+            }
+        }
         match unused.first() {
             None => Ok(everything),
             Some(timeline) => Err(Error::NotFound(format!(

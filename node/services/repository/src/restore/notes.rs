@@ -64,11 +64,11 @@ pub(super) struct Settings {
     #[serde(default)]
     pub(super) secret_key: String,
     #[serde(default)]
-    documents: BTreeMap<String, Vec<Document>>,
+    pub(super) documents: BTreeMap<String, Vec<Document>>,
     #[serde(default)]
     keys: Vec<Document>,
     #[serde(default)]
-    operators: Vec<Document>,
+    pub(super) operators: Vec<Document>,
     #[serde(default)]
     pub(super) aliases: Vec<String>,
     /// The environment that each of the aliases led to, if that was another one.
@@ -299,7 +299,8 @@ impl Restore {
         let mut keys = revoked(&restored);
         keys.retain(|key| !known.contains(key));
         let text = "these keys were revoked, and stop working in this cluster too";
-        let mut notes = Vec::from_iter(note("revoked_keys", text, keys.into_iter().collect()));
+        let revoked = note("revoked_keys", text, keys.into_iter().collect());
+        let mut notes = Vec::from_iter(revoked.filter(|one| !self.notes.contains(one)));
         if self.cluster.history(CLUSTER, &[]).await?.cluster != self.chain.cluster() {
             notes.extend(not_backed_up(state::TABLE.iter().filter(|row| row.home != Home::Environment)));
             let text = "backups do not have the dropped collections and deleted environments of cluster";

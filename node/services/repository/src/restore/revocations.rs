@@ -1,4 +1,5 @@
-//! Applies the revocations from after the restored moment that only the repository knows, because the original is lost or purged.
+//! Applies the revocations from after the restored moment that only the repository knows, because the original is lost, purged
+//! or rolled back.
 //!
 //! The end of the backup's timeline stands in for the present. No access that it has added is taken, because the moment may have
 //! been chosen to precede a break-in.
@@ -14,6 +15,7 @@ use yunbase_docdb_core::manage::restore_area;
 
 use super::bans::{Returning, records_of_ban};
 use super::losses::Losses;
+use super::lost::OPERATOR_LINKS;
 use super::notes::{OLD_CREDENTIALS, Settings, USERS, documents_of, text_of};
 use super::{Restore, settings_at};
 use crate::chain::Chain;
@@ -25,12 +27,12 @@ use crate::timeline;
 /// A field of a restored user who unlinked the WeChat account after the moment. The node moves the documents, and removes it.
 pub const GAVE_UP_OPENID: &str = "gave_up_openid";
 pub(super) const IDENTITIES: &str = "_sys.identities";
-const VERSION: &str = "credential_version";
+pub(super) const VERSION: &str = "credential_version";
 
 /// The documents of some collections, by collection and id.
-type Latest = HashMap<&'static str, HashMap<String, Vec<u8>>>;
+pub(super) type Latest = HashMap<&'static str, HashMap<String, Vec<u8>>>;
 
-async fn read(chain: &Chain, collections: &[&'static str]) -> Result<Latest> {
+pub(super) async fn read(chain: &Chain, collections: &[&'static str]) -> Result<Latest> {
     let (base, mut latest) = (chain.base().await?, Latest::new());
     for name in collections {
         let documents = documents_of(chain, &base, name).await?.into_iter();
@@ -62,7 +64,7 @@ pub(super) fn put(document: Vec<u8>) -> Kind {
 }
 
 /// Gives a user or an operator the password and the disabling of `later`.
-fn revoke(account: &mut Document, later: &Document) {
+pub(super) fn revoke(account: &mut Document, later: &Document) {
     let version = |one: &Document| one.get_i64(VERSION).unwrap_or(0);
     if version(later) > version(account) {
         account.insert(VERSION, version(later));
@@ -185,8 +187,7 @@ fn revoked_settings(settings: &[u8], later: &[u8]) -> Option<Bytes> {
         keep_common(settings.get_mut(list), later.get(list));
     }
     if let (Ok(carried), Ok(later)) = (settings.get_document_mut("documents"), later.get_document("documents")) {
-        const LINKS: &str = "operator_wechat_links";
-        keep_common(carried.get_mut(LINKS), later.get(LINKS));
+        keep_common(carried.get_mut(OPERATOR_LINKS), later.get(OPERATOR_LINKS));
         carried.extend(later.get("revoked_keys").map(|keys| ("revoked_keys".to_owned(), keys.clone())));
     }
     Some(settings.to_vec().ok()?.into())
@@ -204,7 +205,7 @@ impl Restore {
     /// Whether the cluster cannot know what the original has revoked. After a purge, a successor may have its name, and a copy
     /// that is replaced knows only its own revocations.
     pub(super) async fn lacks_original(&self) -> Result<bool> {
-        if self.notes.iter().any(|note| note.kind == OLD_CREDENTIALS) {
+        if self.lost.is_left || self.notes.iter().any(|note| note.kind == OLD_CREDENTIALS) {
             return Ok(true);
         }
         let origin = Settings::decode(&self.settings).origin;

@@ -110,7 +110,7 @@ const KINDS = {
     run: (system) => system.copyOffline(system.image, system.nodes[0].data),
     apply(model, { id }) {
       model.advanceSchedule(id);
-      Object.assign(model.disk, structuredClone(model.image));
+      model.rollBack();
     },
   },
 };
