@@ -80,7 +80,7 @@ test('a backup is complete although a purge frees content that it has yet to rea
   const released = once(release.signal, 'abort');
   const isBlock = ({ key, bytes }) => key.includes('/objects/') && bytes >= MIB;
   bucket.intercept = () => isBlock(bucket.requests.at(-1)) && released;
-  const backup = shop.attempt(['backup', 'create', ...repo]);
+  const backup = shop.attempt(['backup', 'create', ...repo, '--rate-limit', 'off']);
   await until(() => bucket.requests.some(isBlock));
   await shop.cli('storage', 'cp', write('video', 'the new video'), ':video');
   await shop.cli('storage', 'purge', '--yes');
