@@ -79,6 +79,13 @@ class OpenShop extends Shop {
     return collections.flatMap(({ name, automaticIndexes = [] }) => automaticIndexes.map((index) => ({ ...index, collection: name })));
   }
 
+  /** Whether a declared or an automatic index is unfinished. */
+  async isBuildingIndex() {
+    /** @type {{indexes?: {state: string}[], automaticIndexes?: {state: string}[]}[]} */
+    const collections = BSON.EJSON.deserialize((await this.execute({ listCollections: {} })).described.documents);
+    return collections.some(({ indexes = [], automaticIndexes = [] }) => [...indexes, ...automaticIndexes].some(({ state }) => state === 'building'));
+  }
+
   /** Asks one node for the position of the node that leads the environment's group. */
   async leader(asked = 0) {
     const env = { ...process.env, YUNBASE_TARGET: this.dev.http[asked], YUNBASE_SECRET_ID: this.dev.secretId, YUNBASE_SECRET_KEY: this.dev.secretKey };
@@ -148,7 +155,7 @@ class OpenShop extends Shop {
   }
 
   /**
-   * Runs `yunbase backup`, and waits while a prune has locked the repository.
+   * Runs `yunbase backup`, and repeats it after a conflict, as when a prune has locked the repository.
    * @param {AbortSignal | undefined} signal
    * @param {string[]} words
    */
@@ -157,7 +164,7 @@ class OpenShop extends Shop {
       try {
         return await this.cliUntil(signal, ['backup', ...words]);
       } catch (/** @type {any} */ error) {
-        if (error.code !== 5 || !error.stderr.includes('locked') || performance.now() > deadline) throw error;
+        if (error.code !== 5 || performance.now() > deadline) throw error;
       }
     }
   }

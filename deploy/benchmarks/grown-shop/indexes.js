@@ -57,7 +57,7 @@ async function addOrders(shop, seconds) {
       try {
         return await shop.execute(operation);
       } catch (/** @type {any} */ error) {
-        if (attempt > 1 && /duplicate/i.test(error.message)) return;
+        if (attempt > 1 && error.message.includes('DATABASE_DUPLICATE_WRITE')) return;
         if (attempt === WRITE_ATTEMPTS_MAX) throw error;
         errors++;
         progress(`a write of the loader failed: ${error.message}`);
@@ -122,7 +122,7 @@ async function followAdvice(shop) {
     /** @type {string} */
     const notes = await new Promise((resolve) => execFile(shop.options.yunbase, ['doctor', '--target', shop.folder], (_, stdout, stderr) => resolve(stdout + stderr)));
     const commands = notes.match(/(?<=^ +yunbase )db index create .*/gm) ?? [];
-    if (!commands.length && !notes.includes('still being built')) return (performance.now() - began) / 1000;
+    if (!commands.length && !(await shop.isBuildingIndex())) return (performance.now() - began) / 1000;
     for (const command of commands) {
       progress(command);
       await shop.cli(...command.split(' '));

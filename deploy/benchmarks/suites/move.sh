@@ -9,7 +9,8 @@ start_yunbase 3
 touch "$work/progress"
 bench ycsb-a --clients 64 --seconds "$seconds" --warmup-seconds 0 --records "${BENCH_RECORDS:-20000}" --keep >"$work/load" 2>"$work/progress" &
 load=$!
-retry grep --quiet '^filled' "$work/progress"
+# The load reports nothing until it has filled its collection.
+retry test -s "$work/progress"
 for ((group = 2; ; group = 3 - group)); do
   began=$EPOCHREALTIME
   "$yunbase" env move demo --group "$group" --target "$dev" -o jsonl >"$work/moved"
