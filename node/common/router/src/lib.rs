@@ -9,6 +9,7 @@
 
 mod attempts;
 mod author;
+mod call_reads;
 mod conditions;
 mod confirmations;
 mod contact;
@@ -24,7 +25,6 @@ mod leadership;
 pub mod maintenance;
 mod map_lease;
 mod map_sync;
-mod misses;
 mod notes;
 mod outcome;
 mod output;
@@ -181,7 +181,7 @@ impl Router {
     pub(crate) async fn run(&self, call: Call) -> Result<OpReply, Failure> {
         let followed = self.followed(&call.caller, &call.env, &call.request_id, &call.op);
         let is_bulk = call.op.is_bulk();
-        let watched = misses::Watched::of(&call.op);
+        let watched = call_reads::Watched::of(&call.op);
         let outcome = self.follow(followed, std::pin::pin!(self.route(call))).await;
         if let Some(watched) = watched {
             watched.end(&outcome);

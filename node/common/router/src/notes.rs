@@ -194,7 +194,7 @@ fn is_decided_by_rules(asked: &Asked<'_>, ended: Result<bool, &Failure>) -> bool
 }
 
 /// Whether the request has matched no document.
-pub(crate) fn is_empty(reply: &OpReply) -> bool {
+fn is_empty(reply: &OpReply) -> bool {
     match reply {
         OpReply::Found { documents, .. } => documents.is_empty(),
         OpReply::Updated { matched, upserted_id, .. } => *matched == 0 && upserted_id.is_none(),

@@ -22,9 +22,9 @@ use yunbase_rules::refusal::DENIED;
 use yunbase_rules::{Denial, subject_of};
 
 use crate::Router;
+use crate::call_reads::Watched;
 use crate::forward::ForwardError;
 use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse};
-use crate::misses::Watched;
 use crate::transactions::{CONFLICT, FAIL, Registry, conflict};
 use inside::InTransaction;
 

@@ -13,7 +13,7 @@
 //! | listing operations and the changes of a document | `list`, `cut` |
 //! | the pages of a walk through all documents | `page` |
 //! | finding what an undo would write, and writing it | `plan`, `trail`, `arrays`, `revert`, `undo` |
-//! | what a payment has led to, and what going back would take from it | `effects`, `reversal` |
+//! | what a payment has led to, and what going back would take from it | `effects`, `reads`, `reversal` |
 //! | the budget of days and bytes; erasure | `trim`, `erasure`, `person` |
 
 mod answer;
@@ -27,6 +27,7 @@ mod page;
 mod parts;
 mod person;
 mod plan;
+mod reads;
 mod record;
 mod reversal;
 mod revert;
@@ -56,6 +57,7 @@ pub use self::erasure::{Erased, Traces};
 pub use self::list::{DocumentChange, DocumentChanges, Operation, Operations, Order, Search};
 pub use self::person::Person;
 pub use self::plan::{Basis, Candidate, Plan, Selection, Undo};
+pub use self::reads::{Read, Reads, id_word};
 pub(crate) use self::record::{Recorder, begin, begin_all};
 pub use self::reversal::{Extent, Reversal, ReversedChange, ReversedDocument, word};
 pub use self::revert::{Conflict, Reason, Resolutions};

@@ -22,7 +22,7 @@ use yunbase_base::functions::fence::{self, Fence as _};
 use yunbase_base::functions::limits::DEPTH_MAX;
 use yunbase_base::shared_barrier;
 use yunbase_base::system_store::Scope;
-use yunbase_docdb_core::history::word;
+use yunbase_docdb_core::history::{Reads, word};
 use yunbase_insight::{EndedCall, Recorder};
 use yunbase_load::{Bottleneck, Forecast, Work};
 use yunbase_net::connections::drain::{Drain, Phase};
@@ -207,11 +207,15 @@ impl Calls {
         (outcome, observed)
     }
 
-    /// Runs a call forwarded by another node. Also returns whether it was interrupted.
-    pub(crate) async fn run_forwarded(&self, call: &FunctionCall, context: Context) -> (Ran, bool) {
+    /// Runs a call forwarded by another node. Also returns whether it was interrupted, and its reads if it has a cause.
+    pub(crate) async fn run_forwarded(&self, call: &FunctionCall, context: Context) -> (Ran, bool, Option<Reads>) {
         let fence = context.attempt.map(|attempt| self.0.fences.open(scope_of(call), attempt));
+        if let Some(fence) = fence.as_ref().filter(|_| call.cause.is_some()) {
+            fence.record_reads();
+        }
         let ran = self.run_for_peer(call, context.sender, fence.as_ref()).await;
-        (ran, fence.is_some_and(|fence| fence.is_interrupted()))
+        let reads = fence.as_ref().and_then(|fence| fence.take_reads());
+        (ran, fence.is_some_and(|fence| fence.is_interrupted()), reads)
     }
 
     async fn run_for_peer(&self, call: &FunctionCall, sender: Option<String>, fence: Option<&Arc<CallFence>>) -> Ran {
@@ -276,6 +280,10 @@ impl Calls {
         };
         let code = Code::of(call);
         if runnable.version.config.is_server() {
+            // A server's requests do not name their call.
+            if let Some(fence) = fence {
+                fence.note_reads(Reads::unobserved());
+            }
             let posted = Box::pin(self.post_event(&runner, call, runnable));
             let mut outcome = match fence {
                 // The node cannot tell a server's own failure from a crash.

@@ -24,6 +24,7 @@ use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
 use yunbase_base::shared_barrier;
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_docdb_core::ErrorKind;
+use yunbase_docdb_core::history::Reads;
 use yunbase_docdb_core::op::Op;
 use yunbase_workers::call::Observed;
 
@@ -93,8 +94,8 @@ struct State {
     is_marked: bool,
     /// Whether a function of the attempt has timed out, crashed or met an error of the cluster.
     is_interrupted: bool,
-    /// The collections in which a request has matched nothing, if they are recorded. Only those that exist are listed.
-    misses: Option<Vec<String>>,
+    /// What its requests depend on, if that is recorded.
+    reads: Option<Reads>,
     verdict: Option<Verdict>,
     /// The longest wait for a read while the node was isolated.
     stalled: Duration,
@@ -292,14 +293,14 @@ impl CallFence {
         self.state.lock().is_interrupted = true;
     }
 
-    /// Begins to record the collections in which requests match nothing.
-    pub(crate) fn record_misses(&self) {
-        self.state.lock().misses = Some(Vec::new());
+    /// Begins to record what requests depend on.
+    pub(crate) fn record_reads(&self) {
+        self.state.lock().reads = Some(Reads::default());
     }
 
-    /// Ends that, and returns them.
-    pub(crate) fn take_misses(&self) -> Vec<String> {
-        self.state.lock().misses.take().unwrap_or_default()
+    /// Ends that, and returns it.
+    pub(crate) fn take_reads(&self) -> Option<Reads> {
+        self.state.lock().reads.take()
     }
 
     /// Notes that the call belongs to another attempt, and returns the failure for this one's requests.
@@ -346,14 +347,13 @@ impl Fence for CallFence {
         self.state.lock().is_marked = true;
     }
 
-    fn records_misses(&self) -> bool {
-        self.state.lock().misses.is_some()
+    fn records_reads(&self) -> bool {
+        self.state.lock().reads.is_some()
     }
 
-    fn note_miss(&self, collection: String) {
-        let mut state = self.state.lock();
-        if let Some(misses) = state.misses.as_mut().filter(|misses| !misses.contains(&collection)) {
-            misses.push(collection);
+    fn note_reads(&self, reads: Reads) {
+        if let Some(own) = self.state.lock().reads.as_mut() {
+            own.merge(reads);
         }
     }
 

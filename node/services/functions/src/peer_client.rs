@@ -16,8 +16,9 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::call::{FunctionAnswer, FunctionCall, Source};
+use yunbase_base::functions::fence::Fence as _;
 use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
-use yunbase_docdb_core::history::Cause;
+use yunbase_docdb_core::history::{Cause, Reads};
 use yunbase_net::lanes;
 use yunbase_net::peer_proto::functions_client::FunctionsClient;
 use yunbase_net::peer_proto::functions_server::Functions;
@@ -83,9 +84,15 @@ impl Context {
         Self { attempt, sender, key_id, fence: None, cause: call.cause }
     }
 
-    /// Has `fence` learn whether the call was interrupted on the other node.
+    /// Has `fence` learn what the call has read on the other node, and whether it was interrupted.
     pub(crate) fn reporting_to(self, fence: Option<&Arc<CallFence>>) -> Self {
         Self { fence: fence.cloned(), ..self }
+    }
+
+    fn note_reads(&self, reads: Reads) {
+        if let Some(fence) = &self.fence {
+            fence.note_reads(reads);
+        }
     }
 }
 
@@ -235,6 +242,10 @@ impl PeerClient {
                     if let Some(fence) = context.fence.as_ref().filter(|_| response.get_ref().is_interrupted) {
                         fence.interrupt();
                     }
+                    let reads = response.get_ref().reads.as_str();
+                    if !reads.is_empty() {
+                        context.note_reads(serde_json::from_str(reads).unwrap_or_else(|_| Reads::unobserved()));
+                    }
                     match ran(response.into_inner()) {
                         Ran::Answered(outcome) => return Some(outcome),
                         Ran::Unable(why) => reasons.push(format!("node {node}: {why}")),
@@ -247,6 +258,7 @@ impl PeerClient {
                     reasons.push(format!("node {node} is unreachable"));
                 }
                 Err(status) => {
+                    context.note_reads(Reads::unobserved());
                     let message = format!("node {node} failed while running the function: {}", status.message());
                     return Some(Err(Failure::new(ErrorCode::SysErr, message, Retry::SameSequence)));
                 }
@@ -485,8 +497,9 @@ impl PeerFunctions {
 impl Functions for PeerFunctions {
     async fn run(&self, request: Request<RunFunctionRequest>) -> Result<Response<RunFunctionResponse>, Status> {
         let (call, context) = forwarded(request).map_err(Status::invalid_argument)?;
-        let (ran, is_interrupted) = self.calls.run_forwarded(&call, context).await;
-        Ok(Response::new(RunFunctionResponse { is_interrupted, ..to_response(ran) }))
+        let (ran, is_interrupted, reads) = self.calls.run_forwarded(&call, context).await;
+        let reads = reads.and_then(|reads| serde_json::to_string(&reads).ok()).unwrap_or_default();
+        Ok(Response::new(RunFunctionResponse { is_interrupted, reads, ..to_response(ran) }))
     }
 
     async fn prepare(

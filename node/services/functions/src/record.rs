@@ -255,7 +255,7 @@ pub struct RunRecord {
     #[serde(rename = "_id")]
     pub id: String,
     /// When it was claimed or ended: the database removes the record some time after. A record with
-    /// [misses](yunbase_base::functions::results::MISSED) has a later time, so that it lasts longer.
+    /// [reads](yunbase_base::functions::results::READS) has a later time, so that it lasts longer.
     pub at: bson::DateTime,
     /// The node that runs it.
     pub node: i64,
@@ -277,6 +277,9 @@ pub struct RunRecord {
     /// Whether it has timed out, crashed or met an error of the cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
+    /// See [`CAUSE`](yunbase_base::functions::results::CAUSE).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<i64>,
     /// `None` while the call runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outcome: Option<RunOutcome>,

@@ -24,10 +24,11 @@ use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{Arrival, Effect, FunctionAnswer, FunctionCall, Source};
-use yunbase_base::functions::limits::{LEASE, MISS_LIFE, RUN_LIFE};
-use yunbase_base::functions::results::{DISCARDED, EXPLICIT_BYTES, KeyKind, MISSED, SMALL_BYTES_MAX};
+use yunbase_base::functions::limits::{LEASE, READS_LIFE, RUN_LIFE};
+use yunbase_base::functions::results::{DISCARDED, EXPLICIT_BYTES, KeyKind, READS, SMALL_BYTES_MAX};
 use yunbase_base::system_store::{Scope, SystemStore, raw};
 use yunbase_base::{mutant, retention};
+use yunbase_docdb_core::history::Reads;
 
 pub use self::cut_off::CutOffCall;
 pub(crate) use self::tokens::Token;
@@ -291,16 +292,13 @@ impl Runs {
         if token.is_interrupted() {
             fields.insert("interrupted", true);
         }
-        if let Some(cause) = call.cause
-            && let Some(misses) = token.misses.get().filter(|misses| !misses.is_empty())
-        {
+        if let Some(reads) = token.reads.get().filter(|reads| call.cause.is_some() && !reads.list.is_empty()) {
             let now_ms = self.clock.now_unix_ms();
             // A record expires by its time.
-            let at_ms = now_ms + retention::limited(MISS_LIFE.saturating_sub(RUN_LIFE)).as_millis() as i64;
+            let at_ms = now_ms + retention::limited(READS_LIFE.saturating_sub(RUN_LIFE)).as_millis() as i64;
             fields.insert("at", bson::DateTime::from_millis(at_ms));
-            fields.insert(MISSED, misses.clone());
-            fields.insert("missed_ms", now_ms);
-            fields.insert("cause", cause.operation(0).cast_signed());
+            fields.insert(READS, document(reads)?);
+            fields.insert("read_until_ms", now_ms);
         }
         let bytes = match outcome {
             RunOutcome::Returned { result, .. } => result.len(),
@@ -339,12 +337,14 @@ impl Runs {
         {
             admission.admit_key(call).await?;
         }
+        let cause = call.cause.map(|cause| cause.operation(0).cast_signed());
         let Some(found) = found else {
             let attempt = match kind {
                 KeyKind::Numbered => UNCLAIMED + 1,
                 KeyKind::Explicit => 1,
             };
-            return Ok(match self.store.insert(scope, RUNS, &self.record(id, attempt, token)).await? {
+            let own = RunRecord { cause, ..self.record(id, attempt, token) };
+            return Ok(match self.store.insert(scope, RUNS, &own).await? {
                 true => Claim::Own(attempt),
                 false => Claim::Elsewhere,
             });
@@ -366,9 +366,17 @@ impl Runs {
             let is_settled = found.lease_ms == FREE || self.store.change(scope, RUNS, change, false).await?;
             return Ok(if is_settled { Claim::CutOff } else { Claim::Elsewhere });
         }
+        if found.effect.is_some() {
+            // The earlier attempt has not stored what led to its effects.
+            token.reads.get_or_init(Reads::unobserved);
+        }
         let attempt = found.attempt + 1;
-        let own =
-            RunRecord { effect: found.effect.clone(), unfinished: found.unfinished, ..self.record(id, attempt, token) };
+        let own = RunRecord {
+            effect: found.effect.clone(),
+            unfinished: found.unfinished,
+            cause,
+            ..self.record(id, attempt, token)
+        };
         Ok(match self.store.replace(scope, RUNS, id, as_found(&found), &own, false).await? {
             true => Claim::Own(attempt),
             false => Claim::Elsewhere,
@@ -430,6 +438,7 @@ impl Runs {
             effect: None,
             unfinished: false,
             interrupted: false,
+            cause: None,
             outcome: None,
         }
     }
@@ -508,7 +517,7 @@ fn as_found(found: &RunRecord) -> Document {
     }
 }
 
-fn document(outcome: &RunOutcome) -> Result<Document, Failure> {
+fn document(outcome: &impl serde::Serialize) -> Result<Document, Failure> {
     bson::serialize_to_document(outcome).map_err(|error| {
         Failure::new(ErrorCode::SysErr, format!("failed to encode the outcome of a call: {error}"), Retry::SameSequence)
     })

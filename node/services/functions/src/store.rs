@@ -6,7 +6,7 @@ use std::time::Duration;
 use yunbase_base::call::Execute;
 use yunbase_base::collections::VERSIONS;
 use yunbase_base::functions::limits::{LOG_LIFE, RUN_LIFE};
-use yunbase_base::functions::results::{EXPLICIT_BYTES, MISSED};
+use yunbase_base::functions::results::{CAUSE, EXPLICIT_BYTES};
 use yunbase_base::state::REMOVED_FUNCTIONS;
 use yunbase_base::system_store::{Index, Layout, SystemStore};
 use yunbase_docdb_core::fence::UNFINISHED;
@@ -41,7 +41,7 @@ pub(crate) fn open(execute: Arc<dyn Execute>, timeout: Duration) -> SystemStore 
                 },
                 Index {
                     options: IndexOptions { sparse: true, ..IndexOptions::default() },
-                    ..Index::of("missed", &[MISSED])
+                    ..Index::of("cause", &[CAUSE])
                 },
             ],
             TIMERS => vec![Index::of("by_due", &["due"])],

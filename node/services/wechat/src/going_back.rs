@@ -3,8 +3,8 @@
 //! Money does not go back, and neither do the records of this crate. So that the app neither loses nor repeats a payment:
 //!
 //! * A notice that loses all its writes is *undone*. It is held until an operator delivers it again, and timers wait for it.
-//! * Going back is refused if a notice would lose only some of its writes, or has missed a document that returns. Where it is too late for that, the notice is
-//!   *interrupted*: an operator must inspect it, and timers do not wait.
+//! * Going back is refused if a notice would lose only some of its writes, or has acted on a change that is taken back. An undo is also refused while
+//!   a notice has a running call. Where it is too late for that, the notice is *interrupted*: an operator must inspect it, and timers do not wait.
 //! * A refund that the app may forget counts as unanswered, so the same refund is refused under another number.
 //! * The payment of an open order that the app may lose is held.
 //!

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 pub use yunbase_docdb_core::fence::Fence as Stamp;
+use yunbase_docdb_core::history::Reads;
 
 use crate::call::Failure;
 
@@ -29,13 +30,13 @@ pub trait Fence: Any + Send + Sync {
     /// Learns that a write with its stamp has been applied, and has therefore stored the mark.
     fn note_write(&self) {}
 
-    /// Whether the attempt records the collections in which its requests match nothing.
-    fn records_misses(&self) -> bool {
+    /// Whether the attempt records the documents on which its requests depend.
+    fn records_reads(&self) -> bool {
         false
     }
 
-    /// Learns that a query, an update or a removal has matched no document of `collection`.
-    fn note_miss(&self, _collection: String) {}
+    /// Learns on which documents some of its requests depend.
+    fn note_reads(&self, _reads: Reads) {}
 
     /// Learns that a request of the function has failed.
     fn note_failure(&self, _failure: &Failure) {}

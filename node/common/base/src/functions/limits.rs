@@ -32,8 +32,8 @@ pub const DEPTH_MAX: u8 = 8;
 pub const LEASE: Duration = Duration::from_secs(10);
 /// How long the outcome of such a call is kept.
 pub const RUN_LIFE: Duration = Duration::from_secs(86_400);
-/// How long it is kept if it has [misses](super::results::MISSED): as long as the payment notice that may have led to the call.
-pub const MISS_LIFE: Duration = Duration::from_secs(7 * 86_400);
+/// How long it is kept if it has [reads](super::results::READS): as long as the payment notice that may have led to the call.
+pub const READS_LIFE: Duration = Duration::from_secs(7 * 86_400);
 /// How long logs are kept.
 pub const LOG_LIFE: Duration = Duration::from_secs(7 * 86_400);
 /// Calls that wait to be logged; then the oldest are dropped, and counted.

@@ -12,9 +12,11 @@ pub const RUNS: &str = yunbase_docdb_core::fence::RUNS;
 pub const SMALL_BYTES_MAX: usize = 256;
 /// The field with the size of a larger result of an [explicit key](KeyKind::Explicit). The database keeps its sum.
 pub const EXPLICIT_BYTES: &str = "explicit_bytes";
-/// The field with the collections in which a request matched nothing, if a notice or a change has caused the call. Such a record also
-/// has the first operation of its `cause`, and the time of its end in `missed_ms`.
-pub const MISSED: &str = "missed";
+/// The field with the first operation of the notice or the change that has caused the call.
+pub const CAUSE: &str = "cause";
+/// The field with the [`Reads`](yunbase_docdb_core::history::Reads) of such a call, once it has ended. The record then has the time of
+/// its end in `read_until_ms`.
+pub const READS: &str = "reads";
 /// The message of the error that replaces a result.
 pub const DISCARDED: &str = "the call has already run, and its result was discarded to save space";
 

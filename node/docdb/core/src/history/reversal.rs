@@ -18,9 +18,11 @@ use crate::read::Snapshot;
 use crate::write::stored_document;
 
 /// Longer than the number of an order or a refund, and than an openid.
-const WORD_BYTES_MAX: usize = 128;
+pub(super) const WORD_BYTES_MAX: usize = 128;
 /// For one document. Those nearest to its top level are kept.
 const WORDS_MAX: usize = 256;
+/// The changes of one document whose words are collected for an undo.
+const WORD_CHANGES_MAX: usize = 1000;
 
 /// Which changes are taken back.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -65,8 +67,10 @@ pub struct ReversedDocument {
     pub id: ByteBuf,
     /// Ascending.
     pub changes: Vec<ReversedChange>,
-    /// The [`word`] of each short string that it has, or had before these changes.
+    /// The [`word`] of each short string that it had before these changes, or has had since.
     pub words: BTreeSet<u64>,
+    /// Whether `words` may lack some of them.
+    pub has_other_words: bool,
 }
 
 /// A page of the documents that go back. One with many changes may continue on the next page.
@@ -114,12 +118,31 @@ impl ReversedDocument {
         Ok(())
     }
 
+    /// Adds the strings that the changes from `first` on have replaced. A request may have matched one of them meanwhile.
+    fn add_replaced_words(&mut self, snapshot: &Snapshot<'_>, collection: &Collection, first: u64) -> Result<()> {
+        let range = layout::revisions_of(collection.id, &self.id, first..u64::MAX);
+        let (mut cursor, mut examined) = (snapshot.view.scan(FAMILY, &range, Direction::Forward), 0);
+        while !self.has_other_words && cursor.advance()? {
+            examined += 1;
+            let revision = Revision::decode(cursor.value())?;
+            if revision.is_erased || examined > WORD_CHANGES_MAX {
+                self.has_other_words = true;
+            } else {
+                self.add_words(revision.parts()?.0);
+            }
+        }
+        Ok(())
+    }
+
     fn add_words(&mut self, document: &RawDocument) {
         let mut level = vec![RawBsonRef::Document(document)];
         while !level.is_empty() {
             for value in std::mem::take(&mut level) {
                 match value {
-                    _ if self.words.len() >= WORDS_MAX => return,
+                    _ if self.words.len() >= WORDS_MAX => {
+                        self.has_other_words = true;
+                        return;
+                    }
                     RawBsonRef::String(text) if text.len() <= WORD_BYTES_MAX => {
                         self.words.insert(word(text));
                     }
@@ -145,6 +168,9 @@ pub(super) fn page(snapshot: &Snapshot<'_>, collection: &Collection, extent: &Ex
                         document.add(*number, &Revision::decode(&record)?, fields)?;
                     }
                 }
+                if let Some(first) = candidate.changes.iter().min() {
+                    document.add_replaced_words(snapshot, collection, *first)?;
+                }
                 page.documents.push(document);
             }
         }
@@ -162,6 +188,9 @@ pub(super) fn page(snapshot: &Snapshot<'_>, collection: &Collection, extent: &Ex
                 let number = layout::number_in(cursor.key())?;
                 let is_full = page.documents.len() >= STEP_DOCUMENTS_MAX || bytes >= STEP_BYTES_MAX;
                 if is_full || examined > HISTORY_PAGE_RECORDS_MAX {
+                    if let Some(last) = page.documents.last_mut().filter(|last| last.id[..] == id[..]) {
+                        last.add_replaced_words(snapshot, collection, number)?;
+                    }
                     page.next = Some((id.into(), number));
                     break;
                 }

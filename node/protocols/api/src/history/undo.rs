@@ -156,32 +156,39 @@ pub(super) async fn run(
     let records = GoingBack { store, scope: scope.clone(), map, now_ms: now_ms() };
     let mut money = UndoneMoney::new(records, collection, &undo, request.dry_run);
     let began = Instant::now();
-    loop {
-        let from = hex::decode(&cursor.from).map_err(|_| wrong_cursor())?;
-        let read = history::Request::Plan { undo: undo.clone(), from: from.into() };
-        let mut plan: Plan = service.read(scope, collection, read).await?;
-        Box::pin(money.before(&plan, cursor.from.is_empty() && plan.next.is_empty())).await?;
-        if !request.dry_run && !plan.candidates.is_empty() {
-            let step = plan.step(&undo, author.clone(), runs_triggers)?;
-            let reply = service.documents.run(scope, step.into_op(collection)).await?;
-            let reverted: Reverted = reply.try_into()?;
-            plan.counts = reverted.counts;
-            for (at, reason) in reverted.conflicts {
-                let candidate = plan.candidates.get(at as usize);
-                plan.conflicts.extend(candidate.map(|one| Conflict::new(&one.id, reason)));
+    let pages = async {
+        loop {
+            let from = hex::decode(&cursor.from).map_err(|_| wrong_cursor())?;
+            let read = history::Request::Plan { undo: undo.clone(), from: from.into() };
+            let mut plan: Plan = service.read(scope, collection, read).await?;
+            Box::pin(money.before(&plan, cursor.from.is_empty() && plan.next.is_empty())).await?;
+            if !request.dry_run && !plan.candidates.is_empty() {
+                let step = plan.step(&undo, author.clone(), runs_triggers)?;
+                let reply = service.documents.run(scope, step.into_op(collection)).await?;
+                let reverted: Reverted = reply.try_into()?;
+                plan.counts = reverted.counts;
+                for (at, reason) in reverted.conflicts {
+                    let candidate = plan.candidates.get(at as usize);
+                    plan.conflicts.extend(candidate.map(|one| Conflict::new(&one.id, reason)));
+                }
+            }
+            cursor.from = hex::encode(&plan.next);
+            add(&mut response, plan)?;
+            if cursor.from.is_empty() {
+                break;
+            }
+            if began.elapsed() >= PART_TIME || response.conflicts.len() >= PART_CONFLICTS {
+                response.next = hex::encode(raw(&cursor)?.as_bytes());
+                break;
             }
         }
-        cursor.from = hex::encode(&plan.next);
-        add(&mut response, plan)?;
-        if cursor.from.is_empty() {
-            break;
-        }
-        if began.elapsed() >= PART_TIME || response.conflicts.len() >= PART_CONFLICTS {
-            response.next = hex::encode(raw(&cursor)?.as_bytes());
-            break;
-        }
-    }
-    response.held_notices = Box::pin(money.finish()).await?;
+        Ok::<(), Failure>(())
+    };
+    let written = Box::pin(pages).await;
+    // The earlier pages stay written if a later one fails or is refused.
+    let held = Box::pin(money.finish()).await;
+    written?;
+    response.held_notices = held?;
     Ok(response)
 }
 

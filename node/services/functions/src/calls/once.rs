@@ -152,10 +152,10 @@ impl Calls {
             return running.await;
         };
         if call.cause.is_some() {
-            fence.record_misses();
+            fence.record_reads();
         }
         let ended = self.0.fences.run(fence, running).await;
-        token.misses.get_or_init(|| fence.take_misses());
+        token.reads.get_or_init(|| fence.take_reads().unwrap_or_default());
         if fence.is_interrupted() {
             token.interrupt();
         }

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
+use yunbase_docdb_core::history::Reads;
 
 /// Bounded by the limits on requests, timers and triggers.
 #[derive(Clone, Default)]
@@ -14,8 +15,8 @@ pub(super) struct Tokens(Arc<Mutex<HashSet<i64>>>);
 pub(crate) struct Token {
     pub(crate) value: i64,
     is_interrupted: AtomicBool,
-    /// The collections in which its requests have matched nothing, for the record.
-    pub(crate) misses: OnceLock<Vec<String>>,
+    /// What its requests have depended on, for the record.
+    pub(crate) reads: OnceLock<Reads>,
     all: Tokens,
 }
 
@@ -23,7 +24,7 @@ impl Tokens {
     pub(super) fn issue(&self) -> Token {
         let value = rand::random();
         self.0.lock().insert(value);
-        Token { value, is_interrupted: AtomicBool::new(false), misses: OnceLock::new(), all: self.clone() }
+        Token { value, is_interrupted: AtomicBool::new(false), reads: OnceLock::new(), all: self.clone() }
     }
 
     pub(super) fn is_held(&self, value: i64) -> bool {

@@ -1,24 +1,23 @@
-//! Reads the notices whose functions may have written the changes that are taken back, and what they wrote.
+//! Reads the notices whose functions may have written the changes that are taken back, and what they wrote and read.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use bson::{DateTime, Document, doc};
 use serde::Deserialize;
 use serde_json::Value;
-use yunbase_base::functions::results::{MISSED, RUNS};
+use yunbase_base::functions::results::{CAUSE, RUNS};
 use yunbase_base::system_store::{Scope, SystemStore};
-use yunbase_docdb_core::history::{Cause, Effects, Request, Trace, word};
+use yunbase_docdb_core::fence::TOKEN;
+use yunbase_docdb_core::history::{Cause, Effects, Read, Reads, Request, Trace, word};
 
 use super::states::{financial, is_due};
 use super::verdict::{Findings, Obstacle, Step, Verdict};
-use super::{GoingBack, Result};
+use super::{CLOCK_MARGIN_MS, GoingBack, POSITION_PAUSE, Result};
 use crate::records::{ABANDONED_MS, NOTICES};
 
-/// The notices of one request.
+/// The notices, or the records of calls, in one request.
 const PAGE: usize = 200;
-/// The records of calls in one request.
-const MISSES_PAGE: usize = 1000;
-/// Most notices in memory, and most misses.
+/// Most notices in memory.
 const DELIVERIES_MAX: usize = 200_000;
 
 #[derive(Deserialize)]
@@ -40,15 +39,28 @@ struct Stored {
     is_interrupted: bool,
 }
 
-/// The record of a call in which a request matched nothing.
-#[derive(Deserialize)]
-struct Miss {
-    cause: i64,
-    missed_ms: i64,
+impl Stored {
+    /// Release 0.6.0 recorded no reads, so its deliveries count as having read each document that has a value of their event.
+    fn presumed_reads(&self) -> Reads {
+        let event: Value = serde_json::from_str(&self.event).unwrap_or_default();
+        let members = ["/attach", "/transactionId", "/userInfo/openId", "/OpenId", "/OutTradeNo"];
+        let values = members.into_iter().filter_map(|member| event.pointer(member)?.as_str());
+        let values = values.chain([self.out_trade_no.as_str(), self.out_refund_no.as_str()]);
+        let read_of = |value: &str| Read { words: vec![word(value).cast_signed()], ..Read::all_of("") };
+        Reads { list: values.filter(|value| !value.is_empty()).map(read_of).collect(), is_unobserved: false }
+    }
 }
 
-/// When the last call with a miss ended, by the first operation of its cause.
-type Misses = HashMap<u64, i64>;
+/// The record of a call that a notice or a change has caused.
+#[derive(Deserialize)]
+struct Run {
+    #[serde(rename = "_id")]
+    id: String,
+    cause: i64,
+    /// Both are absent while it runs.
+    reads: Option<Reads>,
+    read_until_ms: Option<i64>,
+}
 
 /// A notice that a function has accepted, or may be handling.
 #[derive(Default)]
@@ -56,10 +68,6 @@ pub(super) struct Delivery {
     pub(super) id: String,
     /// The origin of its function's own writes.
     pub(super) origin: String,
-    /// The [`word`] of the number of its payment or refund.
-    pub(super) number: u64,
-    /// Those of all the values by which its function can find a document.
-    pub(super) keys: Vec<u64>,
     pub(super) received_at_ms: i64,
     /// When it was accepted; `None` while it is being delivered.
     pub(super) accepted_at_ms: Option<i64>,
@@ -70,48 +78,62 @@ pub(super) struct Delivery {
     /// The undos that have taken back its writes.
     pub(super) undone_by: Vec<u64>,
     pub(super) traced_from_ms: Option<i64>,
-    /// What it wrote, once that has been read.
+    /// What it wrote. `None` below the feature level that has causes.
     pub(super) trace: Option<Trace>,
     /// Whether the history has all of that.
     pub(super) is_known: bool,
-    /// The last time at which one of its calls may have found nothing in the collection that goes back.
-    pub(super) missed_ms: Option<i64>,
+    /// What its calls depended on in the collection that goes back.
+    pub(super) reads: Reads,
+    /// When the last of those calls ended.
+    pub(super) read_until_ms: i64,
+    /// The ids of the records of its calls that are running, so that their reads are unknown.
+    pub(super) running: Vec<String>,
 }
 
 impl Delivery {
-    fn last_miss(&self, misses: &Misses) -> Option<i64> {
+    /// The causes of its calls, as their records have them. Only its writes show which calls of triggers belong to it.
+    fn causes(&self) -> Vec<i64> {
         let writes = self.trace.iter().flat_map(|trace| &trace.writes);
         let causes = writes.map(|write| Cause::of_change(&write.id, write.at_ms)).chain([Cause::of_notice(&self.id)]);
-        causes.filter_map(|cause| misses.get(&cause.operation(0)).copied()).max()
+        causes.map(|cause| cause.operation(0).cast_signed()).collect()
+    }
+
+    fn add_run(&mut self, run: &Run, collection: &str) {
+        let Some(mut reads) = run.reads.clone() else {
+            self.running.push(run.id.clone());
+            return;
+        };
+        reads.list.retain(|read| read.collection.is_empty() || read.collection == collection);
+        if !reads.list.is_empty() {
+            self.reads.merge(reads);
+            self.read_until_ms = self.read_until_ms.max(run.read_until_ms.unwrap_or(i64::MAX));
+        }
     }
 }
 
 impl From<Stored> for Delivery {
     fn from(notice: Stored) -> Self {
-        let event: Value = serde_json::from_str(&notice.event).unwrap_or_default();
-        let number = match notice.out_refund_no.is_empty() {
-            // The event of a virtual payment has the number, and its record the kind of the message.
-            true => event["OutTradeNo"].as_str().unwrap_or(&notice.out_trade_no),
-            false => &notice.out_refund_no,
-        };
-        let members = [&event["attach"], &event["transactionId"], &event["userInfo"]["openId"], &event["OpenId"]];
-        let keys = members.into_iter().filter_map(Value::as_str).chain([number, &notice.out_trade_no]);
         let is_held = notice.due_ms == Some(ABANDONED_MS);
         let accepted_at = notice.finished_at.or(notice.undone_finish.filter(|_| is_held));
+        let accepted_at_ms = accepted_at.map(DateTime::timestamp_millis);
+        let (reads, read_until_ms) = match notice.traced_from_ms {
+            Some(_) => (Reads::default(), 0),
+            None => (notice.presumed_reads(), accepted_at_ms.unwrap_or(i64::MAX)),
+        };
         Self {
             origin: format!("function:{}", notice.function),
-            number: word(number),
-            keys: keys.filter(|key| !key.is_empty()).map(word).collect(),
             id: notice.id,
             received_at_ms: notice.received_at_ms,
-            accepted_at_ms: accepted_at.map(DateTime::timestamp_millis),
+            accepted_at_ms,
             is_held,
             is_interrupted: is_held && notice.is_interrupted,
             undone_by: notice.undone_by.into_iter().map(i64::cast_unsigned).collect(),
             traced_from_ms: notice.traced_from_ms,
             trace: None,
             is_known: false,
-            missed_ms: None,
+            reads,
+            read_until_ms,
+            running: Vec::new(),
         }
     }
 }
@@ -123,8 +145,56 @@ pub(crate) async fn effects(store: &SystemStore, scope: &Scope, ids: &[&str]) ->
 }
 
 impl GoingBack {
-    /// The notices that are being delivered, or were accepted from `from_ms` on, and those that `others` selects.
-    pub(super) async fn deliveries(&self, from_ms: i64, others: Option<Document>) -> Result<Vec<Delivery>> {
+    /// Like [`Self::deliveries`], once the calls that they are running have ended, or after `pauses_max` pauses. Calls that
+    /// begin meanwhile do not count as running, because a busy shop always has one.
+    pub(super) async fn settled_deliveries(
+        &self,
+        collection: &str,
+        (from_ms, others): (i64, Option<Document>),
+        pauses_max: usize,
+    ) -> Result<Vec<Delivery>> {
+        let deliveries = self.deliveries(collection, from_ms, others.clone()).await?;
+        let mut running: Vec<String> = deliveries.iter().flat_map(|one| &one.running).cloned().collect();
+        if running.is_empty() {
+            return Ok(deliveries);
+        }
+        drop(deliveries);
+        let mut filter = self.is_running();
+        filter.insert("_id", doc! { "$in": running.clone() });
+        for _ in 0..pauses_max {
+            tokio::time::sleep(POSITION_PAUSE).await;
+            if !self.has_any(RUNS, filter.clone()).await? {
+                running.clear();
+                break;
+            }
+        }
+        let running: HashSet<String> = running.into_iter().collect();
+        let mut deliveries = self.deliveries(collection, from_ms, others).await?;
+        for one in &mut deliveries {
+            one.running.retain(|id| running.contains(id));
+        }
+        Ok(deliveries)
+    }
+
+    /// The notices that are being delivered, or were accepted from `from_ms` on, and those that `others` selects. Each has its
+    /// writes, and its reads in `collection`.
+    pub(super) async fn deliveries(
+        &self,
+        collection: &str,
+        from_ms: i64,
+        others: Option<Document>,
+    ) -> Result<Vec<Delivery>> {
+        let mut deliveries = self.notices(from_ms, others).await?;
+        if self.knows_causes() {
+            for part in deliveries.chunks_mut(PAGE) {
+                self.add_writes(part).await?;
+                Box::pin(self.add_reads(collection, part)).await?;
+            }
+        }
+        Ok(deliveries)
+    }
+
+    async fn notices(&self, from_ms: i64, others: Option<Document>) -> Result<Vec<Delivery>> {
         let since = doc! { "$gte": DateTime::from_millis(from_ms) };
         let mut states = vec![is_due(), doc! { "finished_at": &since }, doc! { "undone_finish": since }];
         states.extend(others);
@@ -144,74 +214,58 @@ impl GoingBack {
         }
     }
 
-    /// Reads the writes of those `deliveries` that are wanted, unless it has done so before.
-    pub(super) async fn trace(
-        &self,
-        deliveries: &mut [Delivery],
-        is_wanted: impl Fn(&Delivery) -> bool + Send,
-    ) -> Result<()> {
-        if !self.knows_causes() {
-            return Ok(());
-        }
+    async fn add_writes(&self, deliveries: &mut [Delivery]) -> Result<()> {
         // A restored collection has no earlier history.
         let restored_ms = self.map.lifecycle().restored.get(&self.scope.env).map_or(0, |last| last.at_ms);
-        let mut wanted: Vec<_> = deliveries.iter_mut().filter(|one| one.trace.is_none() && is_wanted(one)).collect();
-        for part in wanted.chunks_mut(PAGE) {
-            let ids: Vec<&str> = part.iter().map(|one| one.id.as_str()).collect();
-            let Effects { since_ms, traces } = effects(&self.store, &self.scope, &ids).await?;
-            for (one, trace) in part.iter_mut().zip(traces) {
-                one.is_known = !trace.is_cut && one.traced_from_ms >= Some(since_ms.max(restored_ms));
-                one.trace = Some(trace);
+        let ids: Vec<&str> = deliveries.iter().map(|one| one.id.as_str()).collect();
+        let Effects { since_ms, traces } = effects(&self.store, &self.scope, &ids).await?;
+        for (one, trace) in deliveries.iter_mut().zip(traces) {
+            one.is_known = !trace.is_cut && one.traced_from_ms >= Some(since_ms.max(restored_ms));
+            one.trace = Some(trace);
+        }
+        Ok(())
+    }
+
+    /// The filter for the records of calls that run and may write.
+    fn is_running(&self) -> Document {
+        doc! { "outcome": null, TOKEN: { "$exists": true }, "lease_ms": { "$gt": self.now_ms - CLOCK_MARGIN_MS } }
+    }
+
+    async fn add_reads(&self, collection: &str, deliveries: &mut [Delivery]) -> Result<()> {
+        // Two notices share a cause if they have changed one document in the same millisecond.
+        let mut by_cause: HashMap<i64, Vec<usize>> = HashMap::new();
+        for (at, one) in deliveries.iter().enumerate() {
+            for cause in one.causes() {
+                by_cause.entry(cause).or_default().push(at);
+            }
+        }
+        let causes: Vec<i64> = by_cause.keys().copied().collect();
+        for part in causes.chunks(PAGE) {
+            let states = vec![doc! { "read_until_ms": { "$exists": true } }, self.is_running()];
+            let (filter, mut after) = (doc! { CAUSE: { "$in": part.to_vec() }, "$or": states }, Vec::new());
+            loop {
+                let page = self.store.page::<Run>(&self.scope, RUNS, filter.clone(), &["outcome"], after, PAGE).await?;
+                for run in &page.records {
+                    for at in by_cause.get(&run.cause).into_iter().flatten() {
+                        deliveries[*at].add_run(run, collection);
+                    }
+                }
+                if page.next.is_empty() {
+                    break;
+                }
+                after = page.next;
             }
         }
         Ok(())
     }
 
-    /// The calls that found nothing in the collection of `step`, while it had a change that is taken back.
-    async fn misses(&self, step: &Step<'_>) -> Result<Misses> {
-        let (mut misses, mut after) = (Misses::new(), Vec::new());
-        let Some(from_ms) = step.hides_from_ms().filter(|_| self.knows_causes()) else {
-            return Ok(misses);
-        };
-        let filter = doc! { MISSED: step.collection(), "missed_ms": { "$gte": from_ms } };
-        loop {
-            let page = self.store.page::<Miss>(&self.scope, RUNS, filter.clone(), &["outcome"], after, MISSES_PAGE);
-            let page = page.await?;
-            for Miss { cause, missed_ms } in page.records {
-                let last_ms = misses.entry(cause.cast_unsigned()).or_insert(missed_ms);
-                *last_ms = missed_ms.max(*last_ms);
-            }
-            if misses.len() > DELIVERIES_MAX {
-                return Err(self.refusal("going back so far", "payment notices", Obstacle::Unknown));
-            }
-            if page.next.is_empty() {
-                return Ok(misses);
-            }
-            after = page.next;
-        }
-    }
-
     /// Adds what `step` does to `deliveries`.
-    pub(super) async fn judge(
-        &self,
-        step: &Step<'_>,
-        deliveries: &mut [Delivery],
-        findings: &mut Findings,
-    ) -> Result<()> {
-        if deliveries.is_empty() {
-            return Ok(());
-        }
-        let misses = Box::pin(self.misses(step)).await?;
-        // Only its writes show which calls of triggers belong to a notice.
-        self.trace(deliveries, |one| !misses.is_empty() || step.may_concern(one)).await?;
-        for one in &mut *deliveries {
-            one.missed_ms = one.last_miss(&misses);
-        }
-        let concerned = deliveries.iter().filter(|one| step.may_concern(one));
-        let until_ms = concerned.map(|one| one.accepted_at_ms.unwrap_or(self.now_ms)).max().unwrap_or(self.now_ms);
+    pub(super) async fn judge(&self, step: &Step<'_>, deliveries: &[Delivery], findings: &mut Findings) -> Result<()> {
+        let verdicts: Vec<Verdict> = deliveries.iter().map(|one| step.verdict(one)).collect();
+        let undone = deliveries.iter().zip(&verdicts).filter(|(_, verdict)| **verdict == Verdict::Undone);
+        let until_ms = undone.map(|(one, _)| one.accepted_at_ms.unwrap_or(self.now_ms)).max().unwrap_or(self.now_ms);
         let mut is_triggering = None;
-        for one in &*deliveries {
-            let mut verdict = if step.may_concern(one) { step.verdict(one) } else { Verdict::Unaffected };
+        for (one, mut verdict) in deliveries.iter().zip(verdicts) {
             if verdict == Verdict::Undone && one.trace.as_ref().is_some_and(|trace| !trace.writes.is_empty()) {
                 if is_triggering.is_none() {
                     is_triggering = Some(self.has_pending_trigger(step.collection(), until_ms).await?);

@@ -26,9 +26,8 @@ impl GoingBack {
         self.refuse(&action, &findings)?;
         let expired_ms = self.now_ms - FINISHED_NOTICE_LIFE.as_millis() as i64;
         if at_ms < expired_ms {
-            let [from, until] = [at_ms, expired_ms].map(DateTime::from_millis);
-            let mut paid = payments(doc! { "$gt": from, "$lt": until });
-            paid.insert("reported", "SUCCESS");
+            // An order that was placed before the moment may have been paid, or its notice accepted, after it.
+            let paid = doc! { "placed_at": { "$lt": DateTime::from_millis(expired_ms) }, "reported": "SUCCESS" };
             if self.has_any(ORDERS, paid).await? {
                 return Err(self.refusal(&action, "payment notices that have expired", Obstacle::Unknown));
             }
@@ -43,7 +42,11 @@ impl GoingBack {
 
     async fn judge_restore(&self, collection: &str, at_ms: i64) -> Result<Findings> {
         let undone = doc! { "$or": [{ "undone_by": { "$exists": true } }, is_undone()] };
-        let mut deliveries = self.deliveries(at_ms - TRIGGER_DELAY_MS_MAX, Some(undone)).await?;
+        let mut deliveries = self.deliveries(collection, at_ms - TRIGGER_DELAY_MS_MAX, Some(undone)).await?;
+        // A restore cuts off the running calls, and `hold_concurrent` deals with their notices.
+        for one in &mut deliveries {
+            one.running.clear();
+        }
         let mut findings = Findings::default();
         if deliveries.is_empty() {
             return Ok(findings);
@@ -62,14 +65,13 @@ impl GoingBack {
         let is_selected = |write: &Write| write.at_ms > at_ms;
         let reach = Reach { collection, is_selected: &is_selected, overwrites_except: None };
         loop {
-            self.judge(&Step::new(reach, &page.documents), &mut deliveries, &mut findings).await?;
+            self.judge(&Step::new(reach, &page.documents), &deliveries, &mut findings).await?;
             let Some(from) = page.next.take() else { break };
             let read = Request::Reversal(Extent::After { at_ms, from: Some(from) }).into_op(collection);
             page = self.store.run(&self.scope, read).await?.try_into()?;
         }
         // The restored collection has no history, so no later check would find these writes.
         let is_unfinished = |one: &Delivery| one.accepted_at_ms.is_none();
-        self.trace(&mut deliveries, is_unfinished).await?;
         let stays = |write: &Write| write.collection == collection && !is_selected(write);
         for one in deliveries.iter().filter(|one| is_unfinished(one)) {
             if one.trace.iter().flat_map(|trace| &trace.writes).any(stays) {

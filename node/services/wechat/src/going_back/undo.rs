@@ -17,6 +17,10 @@ use crate::records::{NOTICES, ORDERS, Order, REFUNDS};
 
 /// How long after the acceptance of a notice the writes of its triggers are looked for.
 pub(super) const TRIGGER_DELAY_MS_MAX: i64 = 3_600_000;
+/// The quarters of a second for which an undo waits for running calls before it is refused.
+const PAUSES_BEFORE_MAX: usize = 8;
+/// The same after it has written. It waits longer, because it must then hold their notices for an operator.
+const PAUSES_AFTER_MAX: usize = 20;
 
 /// What one part of an undo does to payments and refunds.
 pub struct UndoneMoney<'a> {
@@ -94,11 +98,10 @@ impl<'a> UndoneMoney<'a> {
             // Later pages seldom begin much earlier.
             self.loaded_from_ms = first_ms - TRIGGER_DELAY_MS_MAX;
             let held = doc! { "$or": [{ "undone_by": { "$exists": true } }, { "is_interrupted": true }] };
-            self.deliveries = self.records.deliveries(first_ms - 2 * TRIGGER_DELAY_MS_MAX, Some(held)).await?;
+            let wanted = (first_ms - 2 * TRIGGER_DELAY_MS_MAX, Some(held));
+            self.deliveries = self.records.settled_deliveries(self.collection, wanted, PAUSES_BEFORE_MAX).await?;
         }
-        let mut deliveries = std::mem::take(&mut self.deliveries);
-        let findings = self.judge(&documents, is_only, &mut deliveries).await?;
-        self.deliveries = deliveries;
+        let findings = self.judge(&documents, is_only, &self.deliveries).await?;
         self.records.refuse("the undo", &findings).map_err(|mut refusal| {
             refusal
                 .message
@@ -118,9 +121,11 @@ impl<'a> UndoneMoney<'a> {
     /// Does the same for what was paid or refunded while the pages were written. Returns the notices that the part holds.
     pub async fn finish(mut self) -> Result<Vec<String>> {
         if !self.reversed.is_empty() {
-            let mut deliveries = self.records.deliveries(self.records.now_ms, None).await?;
+            // The trigger of an earlier notice may have run meanwhile too.
+            let wanted = (self.records.now_ms - TRIGGER_DELAY_MS_MAX, None);
+            let mut deliveries = self.records.settled_deliveries(self.collection, wanted, PAUSES_AFTER_MAX).await?;
             deliveries.retain(|one| !self.held.contains(&one.id));
-            let findings = self.judge(&self.reversed, true, &mut deliveries).await?;
+            let findings = self.judge(&self.reversed, true, &deliveries).await?;
             self.hold(&findings, &deliveries).await?;
             self.records.mark_refunds(self.marked_after_ms).await?;
             self.held.extend(findings.undone.into_iter().chain(findings.unfinished).chain(findings.partly.into_keys()));
@@ -128,12 +133,7 @@ impl<'a> UndoneMoney<'a> {
         Ok(self.held.into_iter().collect())
     }
 
-    async fn judge(
-        &self,
-        documents: &[ReversedDocument],
-        is_only: bool,
-        deliveries: &mut [Delivery],
-    ) -> Result<Findings> {
+    async fn judge(&self, documents: &[ReversedDocument], is_only: bool, deliveries: &[Delivery]) -> Result<Findings> {
         let undo = self.undo;
         let reach = Reach {
             collection: self.collection,

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use yunbase_docdb_core::history::{Kind, ReversedChange, ReversedDocument, Write};
+use yunbase_docdb_core::history::{Read, ReversedChange, ReversedDocument, Write, id_word};
 use yunbase_docdb_core::value::path::overlaps;
 
 use super::deliveries::Delivery;
@@ -15,6 +15,7 @@ pub(super) enum Obstacle {
     Returns,
     Unknown,
     Running,
+    Unfinished,
 }
 
 impl Obstacle {
@@ -24,13 +25,16 @@ impl Obstacle {
                 "would lose only a part of what their functions and triggers wrote, so a payment would be lost or credited twice"
             }
             Self::Missed => {
-                "were accepted while their orders were changed or removed, or other documents that their functions looked for, and would keep their writes, so a payment would be lost or credited twice"
+                "were accepted while their orders were changed or removed, or other documents that their functions looked for or read, and would keep their writes, so a payment would be lost or credited twice"
             }
             Self::Returns => {
                 "would get back the writes that an undo has taken from them, which only `yunbase wechat notices --retry undone` may repeat"
             }
             Self::Running => {
                 "may have triggers that are running or waiting, and would run again; retry when they have ended"
+            }
+            Self::Unfinished => {
+                "have functions or triggers that are running or waiting, and may be acting on the documents that go back; retry when they have ended"
             }
             Self::Unknown => "may have written both to this collection and to others, which the history does not show",
         }
@@ -49,9 +53,9 @@ pub(super) enum Verdict {
 #[derive(Default)]
 pub(super) struct Findings {
     pub(super) undone: BTreeSet<String>,
-    /// Accepted ones that are a reason to refuse.
+    /// Those that are a reason to refuse: accepted ones, and those with a running call.
     pub(super) partly: BTreeMap<String, Obstacle>,
-    /// The same of those that are being delivered. They refuse nothing, because a function may fail for days.
+    /// The same of those that wait for their next attempt. They refuse nothing, because a function may fail for days.
     pub(super) unfinished: BTreeSet<String>,
 }
 
@@ -61,7 +65,9 @@ impl Findings {
         match verdict {
             Verdict::Unaffected => {}
             Verdict::Undone => self.undone.extend([id()]),
-            Verdict::Partly(_) if delivery.accepted_at_ms.is_none() => self.unfinished.extend([id()]),
+            Verdict::Partly(obstacle) if delivery.accepted_at_ms.is_none() && obstacle != Obstacle::Unfinished => {
+                self.unfinished.extend([id()]);
+            }
             Verdict::Partly(obstacle) => self.partly.extend([(id(), obstacle)]),
         }
     }
@@ -81,7 +87,8 @@ pub(super) struct Reach<'a> {
 pub(super) struct Step<'a> {
     reach: Reach<'a>,
     by_id: HashMap<&'a [u8], &'a ReversedDocument>,
-    by_word: HashMap<u64, Vec<&'a ReversedDocument>>,
+    /// Each with its [`id_word`].
+    documents: Vec<(i64, &'a ReversedDocument)>,
     operations: BTreeSet<u64>,
     /// The origins of the changes that functions made, by their time.
     of_functions: BTreeMap<i64, BTreeSet<&'a str>>,
@@ -92,23 +99,12 @@ fn meet(one: &str, other: &str) -> bool {
     one.is_empty() || other.is_empty() || overlaps(one, other)
 }
 
-/// Whether `change` can have kept a request from matching its document.
-fn hides(change: &ReversedChange) -> bool {
-    change.kind != Kind::Insert && !change.fields.is_empty()
-}
-
 impl<'a> Step<'a> {
     pub(super) fn collection(&self) -> &'a str {
         self.reach.collection
     }
 
     pub(super) fn new(reach: Reach<'a>, documents: &'a [ReversedDocument]) -> Self {
-        let mut by_word: HashMap<u64, Vec<_>> = HashMap::new();
-        for document in documents {
-            for word in &document.words {
-                by_word.entry(*word).or_default().push(document);
-            }
-        }
         let changes = || documents.iter().flat_map(|document| &document.changes);
         let mut of_functions: BTreeMap<i64, BTreeSet<&str>> = BTreeMap::new();
         for change in changes().filter(|change| change.origin.starts_with("function:")) {
@@ -117,25 +113,10 @@ impl<'a> Step<'a> {
         Self {
             reach,
             by_id: documents.iter().map(|document| (&document.id[..], document)).collect(),
-            by_word,
+            documents: documents.iter().map(|document| (id_word(&document.id), document)).collect(),
             operations: changes().map(|change| change.operation).collect(),
             of_functions,
         }
-    }
-
-    /// The time of the first change that can have kept a request from matching.
-    pub(super) fn hides_from_ms(&self) -> Option<i64> {
-        let changes = self.by_id.values().flat_map(|document| &document.changes);
-        changes.filter(|change| hides(change)).map(|change| change.at_ms).min()
-    }
-
-    /// Whether [`Self::verdict`] needs the writes of `delivery`. Most mistakes are an operator's, and concern no notice.
-    pub(super) fn may_concern(&self, delivery: &Delivery) -> bool {
-        self.reach.overwrites_except.is_some()
-            || self.of_functions.range(delivery.received_at_ms..).next().is_some()
-            || !delivery.undone_by.is_empty()
-            || delivery.missed_ms.is_some()
-            || delivery.keys.iter().any(|key| self.by_word.contains_key(key))
     }
 
     fn document_of(&self, write: &Write) -> Option<&'a ReversedDocument> {
@@ -162,37 +143,24 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Whether `document` was changed or removed until `until_ms`, and is not among `writes`.
-    fn was_hidden(&self, document: &ReversedDocument, writes: &[Write], until_ms: i64) -> bool {
-        document.changes.iter().any(|change| hides(change) && change.at_ms <= until_ms)
-            && !writes.iter().any(|write| write.collection == self.reach.collection && write.id == document.id)
+    /// Whether a change of `document` until `until_ms` concerns a field that `read` looks at. A field that the delivery has changed
+    /// since does not count: the undo reports a conflict for it, unless it overwrites it or keeps it as a counter.
+    fn has_misled(&self, document: &ReversedDocument, read: &Read, until_ms: i64, writes: &[Write]) -> bool {
+        let is_own = |write: &&Write| write.collection == self.reach.collection && write.id == document.id;
+        document.changes.iter().filter(|change| change.at_ms <= until_ms).any(|change| {
+            let later = || writes.iter().filter(is_own).filter(|write| write.number > change.number);
+            let is_rewritten = |field: &str| later().any(|write| write.fields.iter().any(|own| own == field));
+            let is_read = |field: &str| read.fields.iter().any(|own| meet(own, field));
+            change.fields.iter().any(|field| is_read(field) && !is_rewritten(field))
+        })
     }
 
-    /// Whether a document that has `key` was hidden from the delivery.
-    fn has_hidden(&self, delivery: &Delivery, writes: &[Write], key: u64) -> bool {
-        let until_ms = delivery.accepted_at_ms.unwrap_or(i64::MAX);
-        self.by_word.get(&key).into_iter().flatten().any(|document| self.was_hidden(document, writes, until_ms))
-    }
-
-    /// Whether `write` followed a change of another field of the order. It may have set that field to the value that the change had
-    /// given it, as after a mistake that marked all orders as paid. The history does not show that, and reports no conflict.
-    fn may_confirm_change(&self, delivery: &Delivery, write: &Write) -> bool {
-        let order = self.document_of(write).filter(|document| document.words.contains(&delivery.number));
-        let changes = order.into_iter().flat_map(|order| &order.changes);
-        let earlier = changes.filter(|change| hides(change) && change.number < write.number);
-        let mut fields = earlier.flat_map(|change| &change.fields);
-        !write.fields.is_empty() && fields.any(|field| !write.fields.iter().any(|own| meet(own, field)))
-    }
-
-    /// Whether the delivery may have acted otherwise without the changes. A request that matched nothing may have meant any document.
+    /// Whether the delivery may have acted otherwise without the changes.
     fn is_missed(&self, delivery: &Delivery, writes: &[Write]) -> bool {
-        let is_any_hidden = |until_ms: i64| self.by_id.values().any(|one| self.was_hidden(one, writes, until_ms));
-        // A call records its misses only when it ends.
-        let is_unrecorded = delivery.accepted_at_ms.is_none();
-        delivery.missed_ms.is_some_and(is_any_hidden)
-            || self.has_hidden(delivery, writes, delivery.number)
-            || writes.iter().any(|write| self.may_confirm_change(delivery, write))
-            || (is_unrecorded && delivery.keys.iter().any(|key| self.has_hidden(delivery, writes, *key)))
+        delivery.reads.list.iter().any(|read| {
+            let mut matches = self.documents.iter().filter(|(id, document)| read.may_match(*id, document));
+            matches.any(|(_, document)| self.has_misled(document, read, delivery.read_until_ms, writes))
+        })
     }
 
     pub(super) fn verdict(&self, delivery: &Delivery) -> Verdict {
@@ -205,6 +173,9 @@ impl<'a> Step<'a> {
         // It stays held until an operator has inspected it, or has undone its writes.
         if delivery.is_interrupted && !is_touched {
             return Verdict::Unaffected;
+        }
+        if !delivery.running.is_empty() {
+            return Verdict::Partly(Obstacle::Unfinished);
         }
         let is_missed = self.is_missed(delivery, writes);
         let remains = live().any(|write| !self.is_wholly_lost(write));
@@ -230,14 +201,10 @@ impl<'a> Step<'a> {
             return if is_affected { Verdict::Undone } else { Verdict::Unaffected };
         }
         // An HTTP function has one key for all its requests, so its writes have no cause.
-        if meanwhile.any(|origins| origins.contains(&*delivery.origin)) {
+        if (is_missed && delivery.reads.is_unobserved) || meanwhile.any(|origins| origins.contains(&*delivery.origin)) {
             return Verdict::Partly(Obstacle::Unknown);
         }
-        // Repeating a call that wrote nothing is safe, so any value that could have led it to a document suffices.
-        match is_missed || delivery.keys.iter().any(|key| self.has_hidden(delivery, writes, *key)) {
-            true => Verdict::Undone,
-            false => Verdict::Unaffected,
-        }
+        if is_missed { Verdict::Undone } else { Verdict::Unaffected }
     }
 }
 
