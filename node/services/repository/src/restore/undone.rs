@@ -28,6 +28,10 @@ pub(super) const NOTE: &str = "payments";
 const IDS_PER_DOCUMENT: usize = 500;
 /// How long a node keeps a finished notice.
 const NOTICE_LIFE_MS: i64 = 7 * 86_400_000;
+/// How long after its outcome a node surely has an order. It keeps one for 90 days, and a refund can take weeks.
+const ORDER_KNOWN_MS: i64 = 60 * 86_400_000;
+/// The settings of message push.
+const PUSH_APPS: &str = "_sys.wechat_push";
 
 #[derive(Deserialize)]
 pub(super) struct Notice {
@@ -62,7 +66,20 @@ enum Restored {
     Interrupted,
     /// The node finds out whether its call had written.
     Due(UnfinishedNotice),
+    /// It was held or abandoned.
+    Undelivered,
     Nothing,
+}
+
+impl Restored {
+    /// Whether it lacks some writes that a later delivery may have made.
+    fn is_incomplete(&self) -> bool {
+        match self {
+            Self::Accepted(acceptance) => acceptance.is_held,
+            Self::Interrupted | Self::Due(_) | Self::Undelivered => true,
+            Self::Nothing => false,
+        }
+    }
 }
 
 impl Notice {
@@ -76,7 +93,8 @@ impl Notice {
                 function: self.function,
                 attempts: self.attempts,
             }),
-            _ => Restored::Nothing,
+            (_, Some(_)) => Restored::Undelivered,
+            (_, None) => Restored::Nothing,
         };
         (self.id, state)
     }
@@ -107,23 +125,45 @@ impl Order {
             _ => None,
         }
     }
+
+    /// The id of the notice of each state in `reported`.
+    fn notices(&self) -> Vec<String> {
+        let parts: Vec<&str> = self.id.splitn(4, '/').collect();
+        let notice = |state: &String| match parts[..] {
+            ["refund", mch_id, _, number] => Some(format!("refund/{mch_id}/{number}/{state}")),
+            _ => self.payment_notice(),
+        };
+        self.reported.iter().filter_map(notice).collect()
+    }
+}
+
+#[derive(Deserialize)]
+struct PushApp {
+    routes: BTreeMap<String, String>,
 }
 
 fn parse<T: DeserializeOwned>(document: &[u8]) -> Option<T> {
     bson::deserialize_from_slice(document).ok()
 }
 
-/// The state of each notice that the backup's changes write, as of the restored moment.
+/// What the backup's changes write, as of the restored moment.
 #[derive(Default)]
-pub(super) struct Deliveries(BTreeMap<String, Restored>);
+pub(super) struct Deliveries {
+    /// The state of each notice.
+    notices: BTreeMap<String, Restored>,
+    /// The ids of the notices that the records of orders name as stored.
+    reported: HashSet<String>,
+}
 
 impl Deliveries {
     pub(super) fn apply(&mut self, event: &Event) {
-        if let Kind::Put(item) = &event.kind
-            && event.collection == NOTICES
-            && let Some(notice) = parse::<Notice>(&item.document)
-        {
-            self.0.extend([notice.into_restored()]);
+        let Kind::Put(item) = &event.kind else {
+            return;
+        };
+        if event.collection == NOTICES {
+            self.notices.extend(parse::<Notice>(&item.document).map(Notice::into_restored));
+        } else if event.collection == ORDERS {
+            self.reported.extend(parse::<Order>(&item.document).iter().flat_map(Order::notices));
         }
     }
 }
@@ -155,6 +195,28 @@ impl Restore {
         Ok(())
     }
 
+    /// Visits the records of the backup's base. Those of a damaged page are left out, and so count as undone.
+    async fn visit_base<T: DeserializeOwned>(&self, collection: &str, mut visit: impl FnMut(T) + Send) -> Result<()> {
+        let base = self.base.iter().find(|one| one.name == collection);
+        for page in base.map_or(&[][..], |records| &records.pages) {
+            let items = self.chain.page(page).await.or_else(|error| error.into_damage().map(|_| Vec::new()))?;
+            items.iter().filter_map(|item| parse(&item.document)).for_each(&mut visit);
+        }
+        Ok(())
+    }
+
+    /// Visits the state of each notice at the restored moment.
+    async fn visit_restored(&self, mut visit: impl FnMut((String, Restored)) + Send) -> Result<()> {
+        let changed = &self.deliveries.notices;
+        changed.clone().into_iter().for_each(&mut visit);
+        self.visit_base(NOTICES, |one: Notice| {
+            if !changed.contains_key(&one.id) {
+                visit(one.into_restored());
+            }
+        })
+        .await
+    }
+
     /// The notices that the restore holds or releases, without `later`. `ids` is sorted.
     async fn compare_notices(&self) -> Result<RestoredNotices> {
         let mut list = RestoredNotices::default();
@@ -178,7 +240,7 @@ impl Restore {
             }
         })
         .await?;
-        let mut compare = |(id, state): (String, Restored)| match (state, accepted.get(&id).copied()) {
+        let compare = |(id, state): (String, Restored)| match (state, accepted.get(&id).copied()) {
             (Restored::Accepted(then), Some(now)) if !then.is_held || (now.is_held && now.at == then.at) => {
                 accepted.remove(&id);
                 if now.at != then.at {
@@ -194,15 +256,7 @@ impl Restore {
             (Restored::Due(attempt), _) => list.unfinished.push(attempt),
             _ => {}
         };
-        let Deliveries(changed) = &self.deliveries;
-        changed.clone().into_iter().for_each(&mut compare);
-        let base = self.base.iter().find(|one| one.name == NOTICES);
-        for page in base.map_or(&[][..], |notices| &notices.pages) {
-            // The notices of a damaged page count as undone.
-            let items = self.chain.page(page).await.or_else(|error| error.into_damage().map(|_| Vec::new()))?;
-            let notices = items.iter().filter_map(|item| parse::<Notice>(&item.document));
-            notices.filter(|one| !changed.contains_key(&one.id)).map(Notice::into_restored).for_each(&mut compare);
-        }
+        self.visit_restored(compare).await?;
         Ok(RestoredNotices { ids: accepted.into_keys().collect(), ..list })
     }
 
@@ -221,30 +275,46 @@ impl Restore {
         Ok(later)
     }
 
-    /// The numbers of the later payments and refunds whose notices have expired.
-    async fn expired_numbers(&self) -> Result<Vec<String>> {
-        let (mut seen, mut expired) = (HashSet::new(), Vec::new());
+    /// The ids of the notices that have expired, and whose writes the restored data lacks.
+    async fn expired_notices(&self) -> Result<Vec<String>> {
         if now_ms() - self.plan.at_ms < NOTICE_LIFE_MS {
-            return Ok(expired);
+            return Ok(Vec::new());
         }
-        self.visit_kept(NOTICES, |one: Notice| {
-            seen.insert(match one.out_refund_no.is_empty() {
-                true => one.out_trade_no,
-                false => one.out_refund_no,
-            });
-        })
-        .await?;
-        self.visit_kept(ORDERS, |one: Order| {
-            let number = one.id.rsplit('/').next().unwrap_or_default();
-            if one.placed_at.timestamp_millis() > self.plan.at_ms
-                && !one.reported.is_empty()
-                && seen.insert(number.to_owned())
-            {
-                expired.push(number.to_owned());
+        let mut lacking = BTreeSet::new();
+        self.visit_kept(ORDERS, |one: Order| lacking.extend(one.notices())).await?;
+        lacking.retain(|id| !self.deliveries.reported.contains(id));
+        self.visit_base(ORDERS, |one: Order| {
+            for id in one.notices() {
+                lacking.remove(&id);
             }
         })
         .await?;
-        Ok(expired)
+        // Without later records of the same environment, an absent notice need not have expired.
+        if self.chain.env == self.plan.target && (!self.plan.creates_environment || !self.payments.is_empty()) {
+            self.visit_restored(|(id, state)| lacking.extend(state.is_incomplete().then_some(id))).await?;
+        }
+        self.visit_kept(NOTICES, |one: Notice| {
+            lacking.remove(&one.id);
+        })
+        .await?;
+        Ok(lacking.into_iter().collect())
+    }
+
+    /// Describes the payments after the moment of which no record may be left, if there can have been any.
+    async fn unrecorded_payments(&self) -> Result<Option<&'static str>> {
+        let age_ms = now_ms() - self.plan.at_ms;
+        let (mut has_orders, mut takes_virtual) = (self.has_merchants(), false);
+        if age_ms >= ORDER_KNOWN_MS {
+            self.visit_kept(ORDERS, |_: Order| has_orders = true).await?;
+            if has_orders {
+                return Ok(Some("payments of more than 60 days ago, whose records may have expired"));
+            }
+        }
+        if age_ms >= NOTICE_LIFE_MS {
+            let is_virtual = |kind: &String| kind == "*" || kind.starts_with("xpay_");
+            self.visit_kept(PUSH_APPS, |app: PushApp| takes_virtual |= app.routes.keys().any(is_virtual)).await?;
+        }
+        Ok(takes_virtual.then_some("virtual payments, which have a route and leave no record after seven days"))
     }
 
     pub(super) async fn effects_on_payments(&self) -> Result<Vec<RestoreNote>> {
@@ -255,13 +325,18 @@ impl Restore {
         );
         let later = self.of_later_orders(&ids).await?;
         let mut notes = Vec::from_iter(full_note(NOTE, &text, ids));
-        let expired = self.expired_numbers().await?;
+        let expired = Box::pin(self.expired_notices()).await?;
         // No notice could be held, so timers would go on without these payments. A copy starts with its timers stopped.
         let is_in_place = !self.plan.creates_environment && self.chain.env == *target;
         if let Some(first) = expired.first().filter(|_| is_in_place) {
             return Err(Error::Unsafe(format!(
                 "the restore is refused, because it would lose payments or refunds whose notices have expired after seven days ({}, such as `{first}`); restore a copy with `--as NEW`, and take the documents from it, or enter the payments from the merchant's bill before it replaces `{target}`",
                 expired.len()
+            )));
+        }
+        if is_in_place && let Some(payments) = Box::pin(self.unrecorded_payments()).await? {
+            return Err(Error::Unsafe(format!(
+                "the restore is refused, because it could lose {payments}; restore a copy with `--as NEW`, and take the documents from it, or enter the payments from the merchant's bill before it replaces `{target}`"
             )));
         }
         let text =
