@@ -198,6 +198,8 @@ describe('the backup repository, with a new cluster', () => {
   test('a restore in place keeps a list that the owner has corrected', async () => {
     const env = 'none-production';
     await setPolicy(env, 'callers.kiosk', '@users,@wechat');
+    // With a merchant, a restore in place does not go back so far.
+    await rpc('Wechat/RemovePayMerchant', { env, mchId: pay.credentials.mchId });
     await backup('restore', '--env', env, '--yes');
     const user = await withOutside(() => signIn(env));
     assert.equal(await call(user, 'kiosk', { action: 'list' }), 'listed');

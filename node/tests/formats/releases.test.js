@@ -9,6 +9,7 @@ const http = require('node:http');
 const { text } = require('node:stream/consumers');
 const { after, before, describe, test } = require('node:test');
 const { retry } = require('../lib/wait');
+const { Pay } = require('../wechat/stand-in/pay');
 const client = require('./client');
 const { DELETED_SWITCHES } = require('./conversion/content');
 const fixture = require('./fixture');
@@ -188,7 +189,11 @@ for (const [release, added] of Object.entries(RELEASES)) {
     });
 
     slowTest('an earlier moment is restored in place, without the key that was revoked later', async () => {
+      // A shop with a merchant could have had payments since, of which no record is left.
+      await assert.rejects(backup('restore', '--at', expected.moments.earlier, '--dry-run'));
+      await rpc('Wechat/RemovePayMerchant', { env: ENV, mchId: content.MERCHANT });
       await backup('restore', '--at', expected.moments.earlier, '--yes');
+      await rpc('Wechat/SetPayMerchant', { env: ENV, ...new Pay(content.MERCHANT, []).credentials, baseUrl: client.WECHAT_URL });
       await assertStage(ENV, 'earlier');
       await assertKeys();
       for (const check of Object.values(added.environment ?? {})) await check(expected);

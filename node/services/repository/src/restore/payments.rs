@@ -23,6 +23,8 @@ use crate::format::Kind;
 pub(super) const ORDERS: &str = "_sys.pay_orders";
 /// The numbers and amounts of all refunds.
 pub(super) const REFUNDS: &str = "_sys.pay_refunds";
+/// The credentials of WeChat Pay.
+pub(super) const MERCHANTS: &str = "_sys.pay_merchants";
 /// Merchants are not among them, because the moment may have been chosen to precede a break-in.
 const COLLECTIONS: [&str; 5] = [ORDERS, NOTICES, "_sys.pay_lookups", REFUNDS, "_sys.pay_refusals"];
 const WRITES_AT_ONCE: usize = 1000;
@@ -79,7 +81,7 @@ async fn read(chain: &Chain) -> Result<Payments> {
 impl Restore {
     /// Whether the environment took payments at the restored moment.
     pub fn has_merchants(&self) -> bool {
-        self.has_documents("_sys.pay_merchants")
+        self.has_documents(MERCHANTS)
     }
 
     /// Reads the later records, or warns that they are damaged.

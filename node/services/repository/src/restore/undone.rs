@@ -18,7 +18,7 @@ use yunbase_server_proto::{DescribeHistoryRequest, RestoreNote};
 
 use super::Restore;
 use super::notes::full_note;
-use super::payments::ORDERS;
+use super::payments::{MERCHANTS, ORDERS};
 use crate::error::{Error, Result};
 use crate::format::{Event, Kind};
 
@@ -303,10 +303,10 @@ impl Restore {
     /// Describes the payments after the moment of which no record may be left, if there can have been any.
     async fn unrecorded_payments(&self) -> Result<Option<&'static str>> {
         let age_ms = now_ms() - self.plan.at_ms;
-        let (mut has_orders, mut takes_virtual) = (self.has_merchants(), false);
+        let (mut has_merchants, mut takes_virtual) = (false, false);
         if age_ms >= ORDER_KNOWN_MS {
-            self.visit_kept(ORDERS, |_: Order| has_orders = true).await?;
-            if has_orders {
+            self.visit_kept(MERCHANTS, |_: Document| has_merchants = true).await?;
+            if has_merchants {
                 return Ok(Some("payments of more than 60 days ago, whose records may have expired"));
             }
         }
