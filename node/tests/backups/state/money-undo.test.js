@@ -18,6 +18,14 @@ const SETTLED = `${PRELUDE}exports.main = async ({ outTradeNo, totalFee }) => {
   if (outTradeNo === 'crashed') process.exit(1);
   return { errcode: 0 };
 };`;
+/** Reads a booking whose `_id` has nothing in common with its event, and skips one that is paid. */
+const CAREFUL = `${PRELUDE}exports.main = async ({ totalFee }) => {
+  const booking = db.collection('bookings').doc('seat');
+  if ((await booking.get()).data.state === 'paid') return { errcode: 0 };
+  await booking.update({ data: { state: 'paid' } });
+  await db.collection('wallets').doc('ann').update({ data: { fen: db.command.inc(totalFee) } });
+  return { errcode: 0 };
+};`;
 const CREDIT = `${PRELUDE}exports.main = ({ totalFee = 1 }) => db.collection('wallets').doc('ann').update({ data: { fen: db.command.inc(totalFee) } });`;
 /** Fails before its write, and so is retried, until there is a certain document. */
 const LATE = `${PRELUDE}exports.main = async () => {
@@ -39,12 +47,13 @@ const SERVER = `${PRELUDE}require('http').createServer(async (incoming, response
 const FUNCTIONS = {
   outer: { source: OUTER },
   late: { source: LATE, triggers: [{ name: 'late', type: 'change', collection: 'bookings', filter: { _id: 'waiting', state: 'paid' }, retries: 100 }] },
+  careful: { source: CAREFUL },
   settled: { source: SETTLED, timeout: 60 },
   credit: { source: CREDIT, triggers: [{ name: 'bonus', type: 'change', collection: 'bookings', filter: { _id: { $in: ['triggered', 'triggered-missed'] }, state: 'paid' } }] },
 };
 
 const { site, cloudPay, order, refund, sent, notify, notices, delivered, deliverUndone, wallet, backUp, restore }
-  = moneyShop(26640, FUNCTIONS, ['callers.settled=@wechat', 'callers.credit=settled']);
+  = moneyShop(26640, FUNCTIONS, ['callers.careful=@wechat', 'callers.settled=@wechat', 'callers.credit=settled']);
 
 /** Opens a booking, and returns a function that pays for it and waits for the callback. */
 async function book(number) {
@@ -175,6 +184,33 @@ test('an undo is refused if a callback or its trigger has missed a document that
   }
 });
 
+test('an undo holds a notice whose callback has read the mistake and skipped its work', async () => {
+  await site.cli('db', 'insert', 'bookings', '{"_id": "seat", "state": "open"}');
+  const [payment, fen] = [await order('skipped', 'careful'), await wallet()];
+  await site.cli('db', 'update', 'bookings', '{"_id": "seat"}', '{"$set": {"state": "paid"}}');
+  await notify(payment);
+  await delivered();
+  assert.equal((await site.value(...await undoOf('bookings'))).held_notices, 1);
+  await deliverUndone();
+  assert.deepEqual([await stateOf('seat'), await wallet()], ['paid', fen + FEN]);
+});
+
+test('an undo is not decided while a callback runs', async () => {
+  for (const _id of [8, 9]) await site.cli('db', 'insert', 'bookings', JSON.stringify({ _id, state: 'open' }));
+  const [payment, undos] = [await order('parked-id9', 'settled'), []];
+  for (const _id of [8, 9]) {
+    await site.cli('db', 'delete', 'bookings', JSON.stringify({ _id }));
+    undos.push(await undoOf('bookings'));
+  }
+  await notify(payment);
+  await retry(() => site.refuses([...undos[1], '--dry-run'], 6, /parked-id9\) have functions or triggers that are running/));
+  await site.cli('db', 'insert', 'goods', '{"_id": "parked-id9"}');
+  await delivered();
+  await site.refuses(undos[1], 6, /parked-id9\) .* documents that their functions looked for/);
+  await site.cli(...undos[0]);
+  assert.deepEqual([await stateOf(8), await notices()], ['open', []]);
+});
+
 test('an undo waits for a trigger that has yet to handle the write of a notice', async () => {
   const fen = await wallet();
   await (await book('waiting'))();
@@ -219,8 +255,8 @@ test('a callback that was cut off is listed in no copy, and is delivered again o
 });
 
 test('a restore in place is refused once the notice of a later payment has expired', async () => {
-  const [at, node] = [await backUp(), site.nodes[0]];
-  await notify(await order('expired'));
+  const [earlier, at, node] = [await order('expired-earlier'), await backUp(), site.nodes[0]];
+  for (const payment of [earlier, await order('expired')]) await notify(payment);
   await delivered();
   const library = (await succeed('faketime', ['-m', '-f', '+0', 'printenv', 'LD_PRELOAD'])).trim();
   const later = { LD_PRELOAD: library, FAKETIME: '+8d', DONT_FAKE_MONOTONIC: '1' };
@@ -229,6 +265,6 @@ test('a restore in place is refused once the notice of a later payment has expir
   fs.rmSync(path.join(node.data, 'retention-clock'));
   await site.restart(node, later);
   Object.assign(site.variables, later);
-  await retry(() => site.refuses(['backup', 'restore', '--at', at, '--dry-run'], 6, /notices have expired .*\(1, such as `expired`\); restore a copy/));
+  await retry(() => site.refuses(['backup', 'restore', '--at', at, '--dry-run'], 6, /notices have expired .*\(2, such as `\S+\/expired`\); restore a copy/));
   await restore(at, '--as', 'earlier');
 });

@@ -83,6 +83,20 @@ async fn a_call_that_was_cut_off_after_a_write_runs_again_only_if_it_is_repeatab
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_reads_of_a_call_are_unknown_if_an_earlier_attempt_has_had_an_effect() {
+    let (cluster, scope) = (Cluster::new(), scope());
+    cluster.credit(&cluster.fence(&cluster.node(1).begin(), false)).await.unwrap();
+    cluster.has_left.store(true, Ordering::SeqCst);
+    let cause = Some(yunbase_docdb_core::history::Cause::of_notice("n1"));
+    let call = FunctionCall { cause, deadline: Instant::now().into_std() + 10 * LEASE, ..call("r") };
+    let terms = Terms { kind: Numbered, is_repeatable: true };
+    cluster.node(2).once(&scope, &call, terms, |_| async { Ok(answer("again")) }).await.unwrap();
+    let record = cluster.store.get::<Document>(&scope, RUNS, &id_of(&call)).await.unwrap().unwrap().record;
+    assert_eq!(record.get_document(READS).unwrap(), &document(&Reads::unobserved()).unwrap());
+    assert!(record.get_i64("cause").is_ok());
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_paused_attempt_that_has_had_an_effect_alone_may_finish() {
     let cluster = Cluster::new();
     let (paused, other) = (cluster.node(1), cluster.node(2));
