@@ -6,6 +6,7 @@
 pub mod notices;
 mod subject;
 mod table;
+pub mod unlinks;
 
 use bson::Document;
 

@@ -56,7 +56,7 @@ pub use self::effects::{CAUSES_LEVEL, Cause, Effects, Trace, Write};
 pub use self::erasure::{Erased, Traces};
 pub use self::list::{DocumentChange, DocumentChanges, Operation, Operations, Order, Search};
 pub use self::person::Person;
-pub use self::plan::{Basis, Candidate, Plan, Selection, Undo};
+pub use self::plan::{Basis, Candidate, LostId, Plan, Selection, Undo};
 pub use self::reads::{Read, Reads, id_word};
 pub(crate) use self::record::{Recorder, begin, begin_all};
 pub use self::reversal::{Extent, Reversal, ReversedChange, ReversedDocument, word};
@@ -157,6 +157,15 @@ pub enum Request {
     Effects(Vec<Cause>),
     /// Answered by a [`Reversal`]. From [`CAUSES_LEVEL`].
     Reversal(Extent),
+    /// Like `Plan`, but a document that would get back one of these ids is a conflict. From feature level 6.
+    GuardedPlan {
+        /// What to undo.
+        undo: Undo,
+        /// The `next` of the previous plan; empty at first.
+        from: ByteBuf,
+        /// The ids that users have given up.
+        lost: Vec<LostId>,
+    },
 }
 
 /// A write that concerns a collection's history. Variants are only ever appended.
@@ -230,7 +239,8 @@ pub(crate) fn read(snapshot: &Snapshot<'_>, env: &str, name: &str, request: &Req
         Request::Document { id, before, limit } => {
             Answer::Document(list::document(snapshot, collection, id, *before, *limit)?)
         }
-        Request::Plan { undo, from } => Answer::Plan(plan::page(snapshot, collection, undo, from)?),
+        Request::Plan { undo, from } => Answer::Plan(plan::page(snapshot, collection, undo, from, &[])?),
+        Request::GuardedPlan { undo, from, lost } => Answer::Plan(plan::page(snapshot, collection, undo, from, lost)?),
         Request::Traces { person, from } => Answer::Traces(erasure::find(snapshot, collection, person, from)?),
         Request::Lags { before_ms } => Answer::Lags(backlog::lags(snapshot, collection, *before_ms)?),
         Request::Effects(causes) => Answer::Effects(effects::find(snapshot, env, causes)?),

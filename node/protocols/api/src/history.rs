@@ -1,6 +1,7 @@
 //! The gRPC service `History`: lists who changed a collection's documents, and undoes changes.
 
 mod undo;
+mod unlinks;
 
 use bson::RawDocument;
 use tonic::{Request, Response, Status};

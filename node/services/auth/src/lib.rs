@@ -117,6 +117,8 @@ pub struct Auth {
     phone_numbers: OnceLock<Weak<dyn PhoneNumbers>>,
     /// The keys that `note_browser_key` has recorded lately.
     browser_keys: Cache<String, ()>,
+    /// Held by the one unlink of a user that may search an environment.
+    unlink_turn: tokio::sync::Mutex<()>,
 }
 
 impl Auth {
@@ -145,6 +147,7 @@ impl Auth {
                 .max_capacity(limits.cache_entries_max)
                 .time_to_live(Duration::from_secs(3600))
                 .build(),
+            unlink_turn: tokio::sync::Mutex::new(()),
             random,
             limits,
             verified_tokens: verified_tokens::VerifiedTokens::default(),

@@ -16,10 +16,12 @@ use bson::doc;
 use serde::{Deserialize, Serialize};
 use yunbase_base::call::LoginType;
 use yunbase_base::collections::SESSIONS;
+use yunbase_base::state::unlinks::{UNLINKS, Unlink};
 
 pub use self::documents::{Moves, move_documents};
 pub use self::hold::Hold;
-pub use self::leftovers::separate_documents;
+pub(crate) use self::leftovers::wechat_ids;
+pub use self::leftovers::{separate_collection, separate_documents};
 use crate::Auth;
 use crate::contact::{EMAIL_PREFIX, PHONE_PREFIX};
 use crate::error::{AuthError, AuthResult, Reason};
@@ -127,6 +129,7 @@ impl Auth {
             );
             return Err(AuthError::new(Reason::FailedPrecondition, message));
         }
+        self.record_unlink(scope, openid, &user.uid).await?;
         self.record_heir(scope, openid, &user.uid).await?;
         // The lasting links of the user's files still name the openid.
         let set = doc! { "former_openid": openid, "updated_at_ms": scope.now_ms };
@@ -142,6 +145,12 @@ impl Auth {
             Some(user) => self.set_owner_of_sessions(scope, &user).await,
             None => Ok(()),
         }
+    }
+
+    /// Records that the user gives up the openid or unionid `former`. It follows the move, whose writes must not be undone either.
+    pub(crate) async fn record_unlink(&self, scope: &Scope, former: &str, uid: &str) -> AuthResult<()> {
+        let unlink = Unlink::new(former, uid, self.clock.now_unix_ms());
+        self.store.put(scope, UNLINKS, &unlink.id, &unlink).await
     }
 
     async fn move_documents(&self, scope: &Scope, from: &str, to: &str) -> AuthResult<u64> {

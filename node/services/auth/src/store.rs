@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use yunbase_base::call::{Execute, Failure, ReadLevel};
 use yunbase_base::collections::SESSIONS;
+use yunbase_base::state::unlinks::{UNLINKS, Unlink};
 use yunbase_base::system_store::{self, Index, Layout, or_empty, record};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 
@@ -180,6 +181,9 @@ impl AuthStore {
 fn layout(collection: &str) -> Layout {
     if collection == yunbase_base::state::REMOVED_USERS {
         return crate::removed_users::RemovedUser::layout();
+    }
+    if collection == UNLINKS {
+        return Unlink::layout();
     }
     let by_end = || Index::of("expires_at_ms_1", &["expires_at_ms"]);
     let by_user = || Index::of("uid_1", &["uid"]);

@@ -29,6 +29,8 @@ pub(crate) enum Counted {
     Address(IpAddr),
     /// New users from one address.
     Creation(IpAddr),
+    /// Failed unlinks of WeChat by the user with this uid.
+    Unlink(String),
 }
 
 impl Counted {
@@ -37,19 +39,21 @@ impl Counted {
             Self::Name(_) => "name",
             Self::Address(_) => "address",
             Self::Creation(_) => "creation",
+            Self::Unlink(_) => "unlink",
         }
     }
 
     fn value(&self) -> String {
         match self {
             Self::Name(name) => name.to_lowercase(),
+            Self::Unlink(uid) => uid.clone(),
             Self::Address(address) | Self::Creation(address) => network_of(*address),
         }
     }
 
     fn free(&self, limits: &AuthLimits) -> i64 {
         match self {
-            Self::Name(_) => limits.throttle_name_free,
+            Self::Name(_) | Self::Unlink(_) => limits.throttle_name_free,
             Self::Address(_) => limits.throttle_address_free,
             Self::Creation(_) => limits.throttle_create_free,
         }

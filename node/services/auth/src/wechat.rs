@@ -21,7 +21,7 @@ use yunbase_net::outbound::{Outbound, OutboundError};
 use crate::contact::Contact;
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::limits::AuthLimits;
-use crate::owners::{openids, other_method};
+use crate::owners::{openids, other_method, wechat_ids};
 use crate::records::{GRANTS, GrantRecord, IdentityRecord, USERS, UserRecord, WechatRecord};
 use crate::store::Scope;
 use crate::users::{CUSTOM_PREFIX, Identity, OPENID_PREFIX};
@@ -337,6 +337,11 @@ impl Auth {
         };
         if linked.iter().any(is_owner) {
             self.give_up_openid(scope, user).await?;
+        }
+        let mut others = wechat_ids(linked);
+        others.retain(|id| user.openid.as_ref() != Some(id));
+        for former in &others {
+            self.record_unlink(scope, former, &user.uid).await?;
         }
         let is_union = |identity: &&IdentityRecord| user.unionid.is_some() && identity.provider_user_id == user.unionid;
         if linked.iter().any(is_union) {

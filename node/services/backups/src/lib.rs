@@ -51,6 +51,7 @@ use yunbase_auth::removed_users::RemovedUser;
 use yunbase_base::call::{Execute, Failure, KeyDirectory, Retry};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::store::ClusterStore;
+use yunbase_base::state::unlinks::{UNLINKS, Unlink};
 use yunbase_base::state::{REMOVED_FUNCTIONS, REMOVED_USERS};
 use yunbase_base::system_store::{Changes, Layout, Scope, SystemStore};
 use yunbase_files::{Files, StorageError};
@@ -93,6 +94,7 @@ impl LocalCluster {
     fn documents(&self) -> SystemStore {
         let layouts = Arc::new(|collection: &str| match collection {
             REMOVED_USERS => RemovedUser::layout(),
+            UNLINKS => Unlink::layout(),
             REMOVED_FUNCTIONS => RemovedFunction::layout(),
             _ => Layout::default(),
         });

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
+use yunbase_auth::owners::separate_collection;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Failure, is_system};
 use yunbase_base::clock::now_ms;
@@ -17,6 +18,7 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::{ENVIRONMENTS, EnvRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::roles::Action;
+use yunbase_base::state::unlinks::moves_since;
 use yunbase_base::system_store::{Changes, Kept, Scope, SystemStore, unexpected};
 use yunbase_docdb_core::limits::DROPPED_LIFE_MS;
 use yunbase_docdb_core::manage::{Dropped, Management, dropped_area};
@@ -93,6 +95,20 @@ impl DeletionService {
         found.map(|(stored, one)| (stored, one.name)).ok_or_else(missing)
     }
 
+    /// Replaces in the dropped collection `stored` the ids of the WeChat accounts that users have unlinked since the drop.
+    async fn follow_unlinks(&self, env: &str, stored: &str, origin: &Origin) -> Result<(), Status> {
+        let at_ms = Dropped::parse(stored).map_or(0, |dropped| dropped.at_ms);
+        let (present, area) = (scope(env, origin), scope(&dropped_area(env), origin));
+        let moves = moves_since(&self.documents, &present, at_ms).await.map_err(failed(origin))?;
+        let refused = separate_collection(&self.documents, &area, stored, &moves).await.map_err(failed(origin))?;
+        if refused > 0 {
+            return Err(Status::failed_precondition(format!(
+                "a unique index or a schema keeps {refused} documents of the collection under an openid that their owner has unlinked since; the server log has the cause; have that user link the account again, restore the collection, and then unlink it"
+            )));
+        }
+        Ok(())
+    }
+
     /// The record of a deleted environment, if it is in one of `states`.
     async fn deleted(&self, name: &str, states: &[Deletion], origin: &Origin) -> Result<Kept<DeletedEnv>, Status> {
         let kept = self.store.kept_one::<DeletedEnv>(DELETED, name).await;
@@ -140,6 +156,7 @@ impl Deletions for DeletionService {
             let message = format!("the name `{to}` is reserved for the system; choose another");
             return Err(Status::invalid_argument(message));
         }
+        Box::pin(self.follow_unlinks(env, &stored, &call.origin)).await?;
         let act = Act::new("collection.restore", &to);
         let undrop = Management::Undrop { stored, to }.into_op();
         let restored = self.documents.run(&call.scope, undrop).await;

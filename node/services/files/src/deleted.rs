@@ -1,6 +1,7 @@
 //! Retention, listing, restoration and purging of deleted files.
 
 use yunbase_base::collections::FILES;
+use yunbase_base::state::unlinks::{moves_since, replaced_text};
 use yunbase_base::system_store::{Changes, Scope};
 
 use crate::error::{StorageError, StorageResult};
@@ -99,13 +100,17 @@ impl Files {
     }
 
     /// Brings a deleted file back, by its version. Refused when there is a file of its path by now.
+    /// An openid or unionid that its user has unlinked since is replaced with her uid, also in the path.
     pub async fn restore(&self, scope: &Scope, version: &str) -> StorageResult<FileRecord> {
         let (blobs, store) = (&self.inner().blobs, &self.inner().store);
         let found = store.get::<DeletedRecord>(scope, DELETED_FILES, version);
         let Some(kept) = found.await? else {
             return Err(StorageError::NotFound(version.to_owned()));
         };
-        let file = kept.record.file.clone();
+        let mut file = kept.record.file.clone();
+        let moves = Box::pin(moves_since(store, scope, kept.record.deleted_at.timestamp_millis())).await?;
+        file.path = replaced_text(file.path, &moves);
+        file.owner = file.owner.map(|owner| replaced_text(owner, &moves));
         // Collection reads the deleted files after the others: it may look for this one in both places at the wrong times.
         let pinned = blobs.begin();
         self.pin_content(pinned.upload(), &file.content).await?;

@@ -119,9 +119,9 @@ test('a dry run counts, and nothing changes without --yes or with a wrong --keep
 test("an erasure removes her data and nobody else's", async () => {
   const { site } = shop;
   const before = await stateOf(shop);
-  // No end user can begin an upload in parts, and she has had neither an earlier account nor an erasure.
+  // No end user can begin an upload in parts, and she has had neither an earlier account, an erasure nor an unlink.
   const lacking = BACKED_UP.filter(({ name, user }) => !['Unrelated', 'Expires'].includes(user) && !before[name].some(isHers));
-  assert.deepEqual(lacking.map(({ name }) => name), ['_sys.removed_users', '_sys.bans', '_sys.erasures', '_sys.file_uploads']);
+  assert.deepEqual(lacking.map(({ name }) => name), ['_sys.removed_users', '_sys.bans', '_sys.erasures', '_sys.unlinks', '_sys.file_uploads']);
   assert.match(await site.cli('trace', requestId), /o-mei/);
   await site.refuses(['user', 'erase', EMAIL, '--keep', 'invoices', '--keep', 'reviews', '--yes'], 0, /these functions receive the erasure: forget/);
 

@@ -8,6 +8,7 @@ const { before, test } = require('node:test');
 const { scratch, write } = require('../../lib/programs');
 const { startOutside } = require('./outside');
 const { PASSWORD, Shop } = require('./shop');
+const { read } = require('./table');
 
 const shop = new Shop(Shop.site(26560));
 const env = 'prod';
@@ -160,3 +161,28 @@ test('a new cluster takes the unlinking from the newest backup, and no later lin
 });
 
 test('a new cluster takes those bans from the newest backup', assertBansHold);
+
+test('an undo, a dropped collection and a deleted file give the next user of an openid nothing', async () => {
+  await shop.rpc('Auth/CreateUser', { env, username: 'nancy', password: PASSWORD });
+  await link(await signIn('nancy'), 'o-nancy');
+  const nancy = await signIn('nancy');
+  for (const collection of ['notes', 'wishes']) {
+    await shop.rpc('Data/Execute', { env, createCollection: { collection } });
+    await cli('db', 'insert', collection, JSON.stringify([{ _id: 'o-nancy', _openid: 'o-nancy' }, { _id: 'other', _openid: 'o-other' }]));
+  }
+  await shop.rpc('Data/Execute', { env, remove: { collection: 'notes', filter: {}, multi: true } });
+  await shop.rpc('Data/Execute', { env, dropCollection: { collection: 'wishes' } });
+  await shop.upload(nancy, 'faces/o-nancy.txt', 'hers');
+  const { version } = (await read(shop, '_sys.files')).find(({ _id }) => _id === 'faces/o-nancy.txt');
+  await shop.rpc('Storage/Delete', { env, path: 'faces/o-nancy.txt' });
+  await unlink('nancy');
+
+  const { operations: [removal] } = await shop.rpc('History/ListOperations', { env, collection: 'notes' });
+  const { conflicts } = await shop.rpc('History/Undo', { env, collection: 'notes', operations: [removal.id], overwrite: true });
+  assert.deepEqual([conflicts.map(({ reason }) => reason), await owners('notes')], [['unlinked'], { other: 'o-other' }]);
+  await cli('db', 'collection', 'restore', 'wishes');
+  assert.deepEqual(await owners('wishes'), { [nancy.sub]: nancy.sub, other: 'o-other' });
+  await cli('storage', 'restore', version);
+  const faces = (await read(shop, '_sys.files')).filter(({ _id }) => _id.startsWith('faces/'));
+  assert.deepEqual(faces.map(({ _id, _openid }) => [_id, _openid]), [[`faces/${nancy.sub}.txt`, nancy.sub]]);
+});

@@ -258,6 +258,9 @@ class Shop {
     await assert.rejects(auth('signin', { username: `nobody-${tag}`, password: 'wrong' }));
     await auth('verification', { email: `undecided-${tag}@example.com` });
     await site.cli('user', 'delete', (await this.signIn(`o-deleted-${tag}`)).sub);
+    const unlinked = await this.signIn(`o-unlinked-${tag}`);
+    await site.cli('user', 'address', unlinked.sub, '--remove', `wechat:${APP.appid}:o-unlinked-${tag}`);
+    await site.cli('user', 'delete', unlinked.sub);
     const banned = await this.signIn(`o-banned-${tag}`);
     for (const verb of ['disable', 'delete']) await site.cli('user', verb, banned.sub);
     await site.cli('user', 'erase', (await this.signIn(`o-erased-${tag}`)).sub, '--yes');

@@ -28,7 +28,7 @@ const CONFLICTS_MAX: usize = 100_000;
 const ATTEMPTS: usize = 3;
 
 /// What helps with each reason of a conflict.
-const REMEDIES: [(&str, &str); 10] = [
+const REMEDIES: [(&str, &str); 11] = [
     ("changed", "add --counter FIELD for a number such as the stock, or --overwrite"),
     (
         "corrected",
@@ -41,6 +41,10 @@ const REMEDIES: [(&str, &str); 10] = [
     ("refused", "change the schema, and undo again"),
     ("enclosed", "name the whole object in --field"),
     ("erased", "correct the document by hand"),
+    (
+        "unlinked",
+        "its user has unlinked WeChat, so take the values from `yunbase db history`, and store them with her uid instead of the openid",
+    ),
     ("too_many", "undo shorter periods, the latest first"),
 ];
 

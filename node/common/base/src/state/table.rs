@@ -26,6 +26,7 @@ pub const TABLE: &[State] = &[
     row("_sys.removed_users", Environment, Yes, Merge, Carry, Residue(|who| who.by_uid("_id"))),
     row("_sys.bans", Environment, Yes, Merge, Carry, Retain(|who| who.by_uid("uid"), "the account was disabled, and its ban lasts until `yunbase user enable` lifts it")),
     row("_sys.erasures", Environment, Yes, Merge, Carry, Retain(|who| who.by_owner("subject.owners"), "a restore must know whom to erase again")),
+    row("_sys.unlinks", Environment, Yes, Merge, Carry, Retain(|who| who.by_uid("uid"), "it keeps earlier data from the next user of an unlinked WeChat account, for 400 days")),
     row("_sys.visit_days", Environment, Yes, RollBack, Carry, Unrelated),
     row("_sys.settings", Environment, Yes, RollBack, Carry, Unrelated),
     row("_sys.keys", Environment, No("a withdrawn signing key must not return; clients renew their access tokens"), Keep, Drop, Unrelated),

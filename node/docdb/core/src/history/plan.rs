@@ -13,7 +13,7 @@ use super::page::{Effort, Start};
 use super::revert::{Case, Conflict, Reason, Resolutions, Selected, filtered};
 use super::trail::Trail;
 use super::undo::{CHECKED_LEVEL, Counts};
-use super::{Author, Step, list};
+use super::{Author, Person, Step, list};
 use crate::catalog::Collection;
 use crate::error::{Error, Result};
 use crate::filter::{Filter, FilterContext};
@@ -61,6 +61,15 @@ pub struct Undo {
     pub resolutions: Resolutions,
     /// The triggers whose runs are counted.
     pub triggers: Vec<Trigger>,
+}
+
+/// An openid or a unionid that a user has given up, and that may now be another's.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LostId {
+    /// The id.
+    pub id: String,
+    /// It may have been hers before any change up to this time.
+    pub until_ms: i64,
 }
 
 /// A document that had no conflict when it was planned.
@@ -131,6 +140,7 @@ struct Planner<'a> {
     snapshot: &'a Snapshot<'a>,
     collection: &'a Collection,
     undo: &'a Undo,
+    lost: &'a [LostId],
     filter: Filter,
     triggers: Vec<Filter>,
     plan: Plan,
@@ -140,7 +150,13 @@ struct Planner<'a> {
     changes: usize,
 }
 
-pub(super) fn page(snapshot: &Snapshot<'_>, collection: &Collection, undo: &Undo, from: &[u8]) -> Result<Plan> {
+pub(super) fn page(
+    snapshot: &Snapshot<'_>,
+    collection: &Collection,
+    undo: &Undo,
+    from: &[u8],
+    lost: &[LostId],
+) -> Result<Plan> {
     let header = list::header(snapshot, collection.id)?;
     check_reach(snapshot, collection, &header, &undo.selection)?;
     let now_ms = snapshot.now_ms;
@@ -150,6 +166,7 @@ pub(super) fn page(snapshot: &Snapshot<'_>, collection: &Collection, undo: &Undo
         snapshot,
         collection,
         undo,
+        lost,
         filter: parse(&undo.filter)?,
         triggers: triggers.collect::<Result<_>>()?,
         plan: Plan { since_ms: header.since_ms, trigger_runs: vec![0; undo.triggers.len()], ..Plan::default() },
@@ -250,6 +267,19 @@ impl Planner<'_> {
         arrays::restore(current, &changes, &trail.selected, self.snapshot.budget)
     }
 
+    /// The field in which `document`, as it was before the changes `numbers`, has an id that its user has given up since.
+    fn lost_field(&self, id: &[u8], numbers: &[u64], document: Option<&RawDocument>) -> Result<Option<String>> {
+        let (Some(document), Some(first), false) = (document, numbers.first(), self.lost.is_empty()) else {
+            return Ok(None);
+        };
+        let at_ms = match self.snapshot.view.get(FAMILY, &layout::revision(self.collection.id, id, *first))? {
+            Some(record) => Revision::decode(&record)?.at_ms,
+            None => i64::MIN,
+        };
+        let ids = self.lost.iter().filter(|lost| at_ms <= lost.until_ms).map(|lost| lost.id.clone());
+        Ok(Person { ids: ids.collect(), owner_fields: Vec::new() }.named_at(document))
+    }
+
     fn decide(&mut self, inverted_id: &[u8], mut trail: Trail) -> Result<()> {
         let has_changes = !trail.numbers.is_empty() || trail.obstacle.is_some();
         if !has_changes && trail.kept_insert.is_none() && !trail.has_undone {
@@ -298,6 +328,10 @@ impl Planner<'_> {
         match outcome {
             Err(conflict) => self.plan.conflicts.push(conflict),
             Ok(result) => {
+                if let Some(field) = self.lost_field(&id, &trail.numbers, result.as_deref())? {
+                    self.plan.conflicts.push(Conflict { field, ..Conflict::new(&id, Reason::Unlinked) });
+                    return Ok(());
+                }
                 self.count(current.as_deref(), result.as_deref());
                 self.bytes += trail.bytes + current.as_ref().map_or(0, |it| it.as_bytes().len());
                 self.bytes += whole.iter().map(WholeArray::bytes).sum::<usize>();

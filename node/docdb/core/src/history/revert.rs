@@ -51,6 +51,8 @@ pub enum Reason {
     Enclosed,
     /// An operator or a key has changed a counter, which may have been a correction and not an addition.
     Corrected,
+    /// It would name a WeChat account that its user has unlinked since.
+    Unlinked,
 }
 
 impl Reason {
@@ -67,6 +69,7 @@ impl Reason {
             Self::Erased => "erased",
             Self::Enclosed => "enclosed",
             Self::Corrected => "corrected",
+            Self::Unlinked => "unlinked",
         }
     }
 }

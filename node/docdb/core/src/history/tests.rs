@@ -491,3 +491,31 @@ fn nothing_is_recorded_below_the_feature_level() {
     assert_eq!(shop.fixture.database.digest().unwrap(), plain.database.digest().unwrap());
     assert_ne!(plain.database.last_change().unwrap(), Position::default());
 }
+
+#[test]
+fn an_undo_brings_back_no_id_that_its_user_has_given_up() {
+    let shop = Shop::with(&[
+        doc! { "_id": 1, "_openid": "o-1" },
+        doc! { "_id": 2, "to": ["faces/o-1.png"] },
+        doc! { "_id": 3, "_openid": "o-12" },
+    ]);
+    shop.set(1, 1, &doc! { "$set": { "_openid": "ann" } });
+    shop.write(1, remove(&doc! { "_id": { "$gt": 1 } })).unwrap();
+    shop.now_ms.set(3000);
+    shop.write(2, insert(&doc! { "_id": 4, "_openid": "o-1" })).unwrap();
+    shop.write(3, remove(&doc! { "_id": 4 })).unwrap();
+
+    let mut report = Report::default();
+    for undo in [undo_of(1), undo_of(3)] {
+        let lost = vec![LostId { id: "o-1".to_owned(), until_ms: 2000 }];
+        let read = Request::GuardedPlan { undo: undo.clone(), from: ByteBuf::new(), lost };
+        let plan: Plan = shop.read(COLLECTION, read).unwrap();
+        shop.carry_out(&undo, &plan, &mut report);
+    }
+    let mut conflicts: Vec<_> = report.conflicts.iter().map(|(_, reason, field)| (*reason, field.as_str())).collect();
+    conflicts.sort_by_key(|(_, field)| field.len());
+    assert_eq!(conflicts, [(Reason::Unlinked, "to"), (Reason::Unlinked, "_openid")]);
+    let documents = shop.documents();
+    let owners: Vec<&str> = documents.iter().map(|one| one.get_str("_openid").unwrap()).collect();
+    assert_eq!(owners, ["ann", "o-12", "o-1"]);
+}

@@ -17,7 +17,7 @@ use yunbase_functions::record::{CHANGES, ChangeRecord};
 use yunbase_server_proto as proto;
 use yunbase_wechat::{GoingBack, UndoneMoney};
 
-use super::{HistoryService, check_origin, invalid, shown};
+use super::{HistoryService, check_origin, invalid, shown, unlinks};
 
 /// How long a part goes on, so that its caller can show progress.
 const PART_TIME: Duration = Duration::from_secs(1);
@@ -159,8 +159,7 @@ pub(super) async fn run(
     let pages = async {
         loop {
             let from = hex::decode(&cursor.from).map_err(|_| wrong_cursor())?;
-            let read = history::Request::Plan { undo: undo.clone(), from: from.into() };
-            let mut plan: Plan = service.read(scope, collection, read).await?;
+            let mut plan = Box::pin(unlinks::plan(service, scope, collection, &undo, from)).await?;
             Box::pin(money.before(&plan, cursor.from.is_empty() && plan.next.is_empty())).await?;
             if !request.dry_run && !plan.candidates.is_empty() {
                 let step = plan.step(&undo, author.clone(), runs_triggers)?;

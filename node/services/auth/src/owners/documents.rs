@@ -18,6 +18,8 @@ use yunbase_rules::{Action, Rules};
 
 /// Where functions usually store `OPENID`.
 const USUAL_FIELDS: [&str; 3] = [OWNER, "openid", "openId"];
+/// A deleted file follows its owner too, because it can be restored.
+pub(super) const DELETED_FILES: &str = "_sys.files_deleted";
 /// Documents that are changed concurrently.
 const PAGE_DOCUMENTS: u64 = 64;
 
@@ -30,7 +32,8 @@ pub async fn move_documents(store: &SystemStore, scope: &Scope, moves: &Moves) -
     if moves.is_empty() {
         return Ok(0);
     }
-    let mut refused = 0;
+    let deleted = BTreeSet::from([format!("file.{OWNER}")]);
+    let mut refused = move_in(store, scope, DELETED_FILES, &deleted, moves).await?;
     for (collection, fields) in known_fields(store, scope).await? {
         refused += move_in(store, scope, &collection, &fields, moves).await?;
     }

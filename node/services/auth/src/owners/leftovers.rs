@@ -11,22 +11,32 @@ use yunbase_base::call::{Failure, ReadLevel, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::collections::FILES;
 use yunbase_base::ids::document_id;
+use yunbase_base::state::unlinks::replaced_text;
 use yunbase_base::system_store::{self, SystemStore, raw, record};
 use yunbase_docdb_core::history::Person;
 use yunbase_docdb_core::op::{FindOp, Op};
 use yunbase_docdb_core::transaction::{Transaction, WrittenDocument};
 
-use super::documents::{Moves, known_fields, move_documents};
-use crate::Auth;
-use crate::error::AuthResult;
+use super::documents::{DELETED_FILES, Moves, known_fields, move_documents};
+use crate::error::{AuthError, AuthResult, Reason};
 use crate::records::{IdentityRecord, UserRecord};
 use crate::store::Scope;
 use crate::users::{OPENID_PREFIX, UNIONID_PREFIX};
+use crate::{Auth, Counted};
 
 /// Documents that one read examines.
 const PAGE_DOCUMENTS: u64 = 1000;
 /// Collections that a refusal names.
 const LEFTOVERS_MAX: usize = 10;
+
+/// The openids and unionids among `identities`.
+pub(crate) fn wechat_ids(identities: &[&IdentityRecord]) -> Vec<String> {
+    identities
+        .iter()
+        .filter(|one| one.id.starts_with(OPENID_PREFIX) || one.id.starts_with(UNIONID_PREFIX))
+        .filter_map(|one| one.provider_user_id.clone())
+        .collect()
+}
 
 /// No query searches every field, so the documents are read.
 async fn page(
@@ -40,6 +50,36 @@ async fn page(
 }
 
 impl Auth {
+    /// The unlink that a user asks for in `session`. That of WeChat reads the whole environment, so a node runs one at a time, and
+    /// a user's failed attempts are throttled.
+    pub(crate) async fn unlink_own(
+        &self,
+        scope: &Scope,
+        user: &UserRecord,
+        linked: &[&IdentityRecord],
+        session: &str,
+    ) -> AuthResult<()> {
+        if wechat_ids(linked).is_empty() {
+            return Box::pin(self.unlink(scope, user, linked, Some(session))).await;
+        }
+        // The search needs most of the request's time.
+        let wait = scope.deadline.saturating_duration_since(Instant::now()) / 6;
+        let Ok(_turn) = tokio::time::timeout(wait, self.unlink_turn.lock()).await else {
+            return Err(AuthError::new(Reason::Unavailable, "another account is being unlinked; try again"));
+        };
+        let charged = self.charge(scope, &[Counted::Unlink(user.uid.clone())]).await?;
+        // The findings may be other users' documents, so only an operator sees them.
+        if !Box::pin(self.leftovers(scope, user, linked)).await?.is_empty() {
+            return Err(AuthError::new(
+                Reason::FailedPrecondition,
+                "the app may have data under this WeChat account that its next user would get; ask an administrator to unlink it",
+            ));
+        }
+        Box::pin(self.unlink(scope, user, linked, Some(session))).await?;
+        self.take_back(scope, charged).await;
+        Ok(())
+    }
+
     /// Describes a document or file of each collection that would still name the WeChat account after an unlink of `linked`.
     /// A search that runs out of time counts as a finding.
     pub(crate) async fn leftovers(
@@ -48,11 +88,7 @@ impl Auth {
         user: &UserRecord,
         linked: &[&IdentityRecord],
     ) -> AuthResult<Vec<String>> {
-        let ids: Vec<String> = linked
-            .iter()
-            .filter(|one| one.id.starts_with(OPENID_PREFIX) || one.id.starts_with(UNIONID_PREFIX))
-            .filter_map(|one| one.provider_user_id.clone())
-            .collect();
+        let ids = wechat_ids(linked);
         if ids.is_empty() {
             return Ok(Vec::new());
         }
@@ -131,32 +167,44 @@ pub async fn separate_documents(
     }
     // The search below meets the documents that this leaves, and counts them.
     move_documents(store, scope, moves).await?;
-    let person = Person { ids: moves.keys().cloned().collect(), owner_fields: Vec::new() };
-    let mut refused = 0;
+    let mut refused = separate_collection(store, scope, DELETED_FILES, moves).await?;
     for (collection, _) in known_fields(store, scope).await? {
-        let mut after = Vec::new();
-        loop {
-            let (documents, next) = page(store, scope, &collection, after).await?;
-            let named: Vec<RawDocumentBuf> =
-                documents.into_iter().filter(|one| person.named_at(one).is_some()).collect();
-            for document in named {
-                match rewrite(store, scope, &collection, record(&document)?, moves).await {
-                    Ok(()) => {}
-                    // The message may quote the document.
-                    Err(Failure { code, retry: Retry::Never, .. }) => {
-                        tracing::warn!(env = scope.env, collection, %code, "failed to replace an unlinked openid in a document; check the collection's unique indexes and schema");
-                        refused += 1;
-                    }
-                    Err(failure) => return Err(failure),
-                }
-            }
-            if next.is_empty() {
-                break;
-            }
-            after = next;
-        }
+        refused += separate_collection(store, scope, &collection, moves).await?;
     }
     Ok(refused)
+}
+
+/// Like [`separate_documents`], for one collection of an area.
+pub async fn separate_collection(
+    store: &SystemStore,
+    scope: &system_store::Scope,
+    collection: &str,
+    moves: &Moves,
+) -> Result<u64, Failure> {
+    if moves.is_empty() {
+        return Ok(0);
+    }
+    let person = Person { ids: moves.keys().cloned().collect(), owner_fields: Vec::new() };
+    let (mut refused, mut after) = (0, Vec::new());
+    loop {
+        let (documents, next) = page(store, scope, collection, after).await?;
+        let named: Vec<RawDocumentBuf> = documents.into_iter().filter(|one| person.named_at(one).is_some()).collect();
+        for document in named {
+            match rewrite(store, scope, collection, record(&document)?, moves).await {
+                Ok(()) => {}
+                // The message may quote the document.
+                Err(Failure { code, retry: Retry::Never, .. }) => {
+                    tracing::warn!(env = scope.env, collection, %code, "failed to replace an unlinked openid in a document; check the collection's unique indexes and schema");
+                    refused += 1;
+                }
+                Err(failure) => return Err(failure),
+            }
+        }
+        if next.is_empty() {
+            return Ok(refused);
+        }
+        after = next;
+    }
 }
 
 async fn rewrite(
@@ -201,14 +249,4 @@ fn replaced(value: Bson, moves: &Moves) -> Bson {
         Bson::Array(items) => Bson::Array(items.into_iter().map(|item| replaced(item, moves)).collect()),
         other => other,
     }
-}
-
-fn replaced_text(mut text: String, moves: &Moves) -> String {
-    for (from, to) in moves {
-        let places: Vec<usize> = Person::places_of(from, &text).collect();
-        for at in places.into_iter().rev() {
-            text.replace_range(at..at + from.len(), to);
-        }
-    }
-    text
 }

@@ -381,3 +381,49 @@ async fn a_unionid_is_known_after_its_user_is_deleted_until_another_has_it() {
     assert!(auth.claim(&scope, &union, &bobby).await.unwrap());
     assert!(auth.unionids_of(&scope, &subject).await.unwrap().is_empty());
 }
+
+#[tokio::test]
+async fn a_user_cannot_repeat_refused_unlinks_without_bound() {
+    let shop = Shop::new().await;
+    let (auth, scope, uid) = (&shop.auth, shop.at(), shop.alice.sub.as_str());
+    shop.link().await;
+    shop.add("carts", doc! { "_id": OPENID }).await;
+    let user = auth.require_user(&scope, uid).await.unwrap();
+    let identities = auth.identities(&scope, uid).await.unwrap();
+    let linked: Vec<&IdentityRecord> = identities.iter().filter(|one| one.id.starts_with(OPENID_PREFIX)).collect();
+
+    let turn = auth.unlink_turn.lock().await;
+    let hurried = Scope { deadline: Instant::now(), ..shop.at() };
+    assert_eq!(auth.unlink_own(&hurried, &user, &linked, "").await.unwrap_err().reason, Reason::Unavailable);
+    drop(turn);
+    for _ in 0..auth.limits.throttle_name_free {
+        let refused = auth.unlink_own(&shop.at(), &user, &linked, "").await.unwrap_err();
+        assert_eq!(refused.reason, Reason::FailedPrecondition);
+    }
+    let refused = auth.unlink_own(&shop.at(), &user, &linked, "").await.unwrap_err();
+    assert_eq!(refused.reason, Reason::ResourceExhausted);
+}
+
+#[tokio::test]
+async fn earlier_data_goes_to_the_user_of_its_time_unless_she_has_the_openid_again() {
+    use yunbase_base::state::unlinks::moves_since;
+
+    let shop = Shop::new().await;
+    let (auth, uid, now_ms) = (&shop.auth, shop.alice.sub.as_str(), shop.at().now_ms);
+    shop.link().await;
+    shop.add(documents::DELETED_FILES, doc! { "_id": "v1", "file": { "_openid": OPENID } }).await;
+    assert!(auth.remove_link(&shop.at(), uid, "wechat:wx1:o-1", false).await.unwrap());
+    let deleted = shop.fixture.documents(ENV, documents::DELETED_FILES);
+    assert_eq!(deleted, [doc! { "_id": "v1", "file": { "_openid": uid } }]);
+
+    let later_ms = now_ms + 3_600_000;
+    let next = Unlink::new(OPENID, "bobby", later_ms);
+    auth.store.put(&shop.at(), UNLINKS, &next.id, &next).await.unwrap();
+    let (store, scope) = auth.store.common(&shop.at());
+    let to = |uid: &str| Moves::from([(OPENID.to_owned(), uid.to_owned())]);
+    assert_eq!(moves_since(&store, &scope, now_ms).await.unwrap(), to(uid));
+    assert_eq!(moves_since(&store, &scope, later_ms).await.unwrap(), to("bobby"));
+    assert_eq!(moves_since(&store, &scope, later_ms + 1).await.unwrap(), Moves::new());
+    shop.link().await;
+    assert_eq!(moves_since(&store, &scope, now_ms).await.unwrap(), Moves::new());
+}

@@ -88,13 +88,6 @@ pub(super) async fn unbind(auth: &Auth, request: &Request, provider: &str) -> Au
         ));
     }
     auth.authorize_change(scope, (&user, &caller.session), Change::Wechat, None).await?;
-    // The findings may be other users' documents, so only an operator sees them.
-    if !Box::pin(auth.leftovers(scope, &user, &linked)).await?.is_empty() {
-        return Err(AuthError::new(
-            Reason::FailedPrecondition,
-            "the app may have data under this WeChat account that its next user would get; ask an administrator to unlink it",
-        ));
-    }
-    auth.unlink(scope, &user, &linked, Some(&caller.session)).await?;
+    auth.unlink_own(scope, &user, &linked, &caller.session).await?;
     Ok(json!({}))
 }

@@ -89,7 +89,9 @@ pub(super) fn plain_answer(request: &Request, documents: &[RawDocumentBuf]) -> R
     let answer = match request {
         Request::Operations(_) => Answer::Operations(unpack(HISTORY, document)?),
         Request::Document { .. } => Answer::Document(unpack::<WireChanges>(HISTORY, document)?.into()),
-        Request::Plan { .. } => Answer::Plan(unpack::<WirePlan>(HISTORY, document)?.into()),
+        Request::Plan { .. } | Request::GuardedPlan { .. } => {
+            Answer::Plan(unpack::<WirePlan>(HISTORY, document)?.into())
+        }
         Request::Traces { .. } => Answer::Traces(unpack(HISTORY, document)?),
         Request::Lags { .. } => Answer::Lags(unpack(HISTORY, document)?),
         Request::Effects(_) => Answer::Effects(unpack(HISTORY, document)?),

@@ -21,6 +21,7 @@ const REASONS = [
   'negative',
   'erased',
   'enclosed',
+  'unlinked',
 ] as const;
 const VALUES = ['before', 'written', 'current'] as const;
 
