@@ -143,6 +143,18 @@ impl LocalCluster {
         Ok(until_ms)
     }
 
+    /// The time up to which the continuous backup has stored the changes of the environment that it lags most in. Unlike
+    /// [`Self::archived_until_ms`], it leaves out those whose first full backup has not completed.
+    pub async fn followed_until_ms(&self) -> Result<Option<i64>, Failure> {
+        let mut times = Vec::new();
+        if let Some(schedule) = self.schedule().await?.filter(|one| one.continuous && !one.paused) {
+            for env in schedule.covered(&self.map).into_iter().filter(|env| env != CLUSTER) {
+                times.push(self.state(&schedule, &env).await?.until_ms);
+            }
+        }
+        Ok(times.into_iter().filter(|until_ms| *until_ms > 0).min())
+    }
+
     /// The content of files that the scheduled backups reference and have not uploaded yet, in all environments.
     pub async fn pending_bytes(&self) -> Result<u64, Failure> {
         let mut bytes = 0;
