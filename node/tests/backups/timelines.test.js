@@ -88,8 +88,23 @@ test('a restore in place repeats the revocations of the lost timeline, and keeps
   const [kept, ended, keptKey, deletedKey] = [await signIn(), await signIn(), await ticketKey(), await ticketKey()];
   const [owner, leaver, stayer] = [await addOperator('first', 'owner'), await addOperator('leaver', 'developer'), await addOperator('stayer', 'viewer')];
   const { secret_id } = await shop.value('key', 'create');
+  const setForm = (collection, ...editors) => shop.cli('form', 'set', collection, '--field', 'name:text', ...editors.flatMap((name) => ['--editor', name]));
+  const setSecret = (value) => shop.cli('fn', 'config', 'pay', '--secret', `KEY=@${write('secret', value)}`);
+  const setService = (name, folder) => shop.cli('service', 'set', name, '--url', `${shop.url}/${folder}`);
+  const isAccepted = async ({ access_token }) => (await fetch(`${shop.url}/auth/v1/user/me`, { headers: { authorization: `Bearer ${access_token}` } })).ok;
+  for (const collection of ['goods', 'menu']) await shop.cli('db', 'collection', 'create', collection);
+  await setForm('goods', 'stayer');
+  await shop.deploy({ pay: { source: 'exports.main = async () => process.env.KEY' } });
+  await setSecret('leaked');
+  await shop.cli('policy', 'set', 'callers.pay=@users,@wechat');
+  for (const name of ['moved', 'contested']) await setService(name, 'stale');
   await copy(server.data, snapshot);
 
+  await setForm('goods');
+  await setSecret('rotated');
+  await shop.cli('policy', 'set', 'callers.pay=@wechat');
+  for (const name of ['moved', 'contested']) await setService(name, `${name}-lost`);
+  await shop.cli('auth', 'rotate-signing-key');
   await shop.cli('user', 'revoke', ended.sub);
   await shop.cli('auth', 'ticket-key', 'delete', deletedKey);
   await shop.cli('key', 'delete', secret_id);
@@ -100,12 +115,25 @@ test('a restore in place repeats the revocations of the lost timeline, and keeps
 
   const [newer, newerKey] = [await signIn(), await ticketKey()];
   const words = ['backup', 'restore', ...place, '--timeline', timeline, '--yes'];
+  await setService('contested', 'contested-newer');
+  await setForm('menu');
+  const joinToken = await shop.cli('cluster', 'token');
+  assert.equal(await isAccepted(kept), true);
   await shop.refuses(words, 6, /nothing was restored: .*yunbase operator add/);
   await shop.cli(...words, '--as', 'copy');
   assert.deepEqual([await enters(owner), await enters(leaver)], [true, true]);
   const successor = await addOperator('successor', 'owner');
   await shop.refuses(words, 0, new RegExp(`revoked: ${deletedKey}\n[^]*newer passwords: first, leaver\n`));
 
+  assert.equal(await isAccepted(kept), false);
+  assert.equal(await isAccepted(await signIn()), true);
+  assert.notEqual(await shop.cli('cluster', 'token'), joinToken);
+  const forms = await shop.cli('form', 'list');
+  assert.deepEqual(['goods', 'menu', 'stayer'].map((word) => forms.includes(word)), [true, true, false]);
+  const services = await shop.cli('service', 'list');
+  assert.deepEqual(['moved-lost', 'contested-newer', 'stale'].map((word) => services.includes(word)), [true, true, false]);
+  assert.equal(JSON.parse(await shop.cli('fn', 'invoke', 'pay')), 'rotated');
+  assert.doesNotMatch(await shop.cli('policy', 'show'), /@users,@wechat/);
   assert.deepEqual([await refreshes(kept), await refreshes(ended), await refreshes(newer)], [true, false, true]);
   const ticketKeys = await shop.cli('auth', 'ticket-key', 'list');
   assert.deepEqual([keptKey, deletedKey, newerKey].map((id) => ticketKeys.includes(id)), [true, false, true]);

@@ -221,6 +221,21 @@ impl Policy {
         self
     }
 
+    /// Repeats the revocations of a `lost` timeline: the callers that it has removed, and the end of outside calls. A function
+    /// gains no caller that was open neither to this policy nor, if that has no list for it, to the `restored` one.
+    #[must_use]
+    pub fn with_revocations_of(mut self, lost: &Self, restored: &Self) -> Self {
+        for (function, list) in lost.lists() {
+            let earlier = self.callers(function).or(restored.callers(function));
+            let list = callers::without_additions(list, earlier);
+            self.overrides.insert(callers::setting(function), list);
+        }
+        if self.allows(names::OUTSIDE_CALLS) && !lost.allows(names::OUTSIDE_CALLS) {
+            self.overrides.insert(names::OUTSIDE_CALLS.to_owned(), lost.value(names::OUTSIDE_CALLS).to_owned());
+        }
+        self
+    }
+
     /// Whether WeChat's events can reach `function` by declared lists, also through other functions.
     pub fn serves_wechat(&self, function: &str) -> bool {
         let (mut seen, mut pending) = (BTreeSet::from([function]), vec![function]);

@@ -22,6 +22,8 @@ pub const ERASURES: &str = "_sys.erasures";
 pub const REMOVED_USERS: &str = "_sys.removed_users";
 /// The last secrets of deleted functions, by name.
 pub const REMOVED_FUNCTIONS: &str = "_sys.removed_functions";
+/// The field with the time of a setting's last change. See [`State::follows_lost_timeline`].
+pub const CHANGED_AT: &str = "updated_at_ms";
 /// Begins the name of the collection that holds the progress of a restore. It has no row, because no restore adopts it.
 pub const RESTORE_MARKER_PREFIX: &str = "_sys.restore.";
 
@@ -127,6 +129,16 @@ impl State {
     /// Whether a restore leaves the present documents in place, given a backup with the same encryption key.
     pub fn is_kept(&self) -> bool {
         !matches!(self.restore, Restore::RollBack | Restore::Custom)
+    }
+
+    /// Whether it has settings of an environment that a restore keeps, unless a lost timeline has changed them later. Each
+    /// document needs [`CHANGED_AT`], and counts as older than any divergence without it.
+    pub fn follows_lost_timeline(&self) -> bool {
+        matches!(self.restore, Restore::Keep | Restore::KeepSecret)
+            && matches!(self.user, User::Unrelated)
+            && self.backup == Backup::Yes
+            && self.home != Home::Cluster
+            && !table::NEVER_SET.contains(&self.name)
     }
 }
 

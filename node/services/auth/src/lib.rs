@@ -77,6 +77,7 @@ pub use limits::AuthLimits;
 pub use random::{Random, SystemRandom};
 pub use sessions::Credentials;
 pub(crate) use sessions::{RefreshToken, equal, hash, keyed};
+pub use signing_keys::new_signing_key;
 pub use store::Scope;
 pub(crate) use throttle::Counted;
 pub use web_actions::{is_login_action, web_login_action};

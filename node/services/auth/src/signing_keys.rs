@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bson::doc;
 use moka::sync::Cache;
+use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::{CLUSTER_ENV, ENVIRONMENTS, PublishedKey};
 use yunbase_base::master_key::is_encrypted;
 use yunbase_docdb_core::op::{Op, OpReply, UpdateOp};
@@ -95,15 +96,7 @@ impl Auth {
                 continue;
             }
             let number = newest.map_or(1, |newest| newest.number + 1);
-            let (private_key, public_key) = SigningKey::generate()
-                .ok_or_else(|| AuthError::internal("failed to generate random bytes for a signing key"))?;
-            let record = SigningKeyRecord {
-                kid: format!("k{number}"),
-                number,
-                private_key: self.stored_form(&scope.env, private_key),
-                public_key,
-                active_from_ms,
-            };
+            let record = new_signing_key(&self.map, &scope.env, number, active_from_ms)?;
             if self.store.insert(scope, KEYS, &record).await? {
                 self.publish_key(scope, &record).await?;
                 return Ok(record.kid);
@@ -177,14 +170,6 @@ impl Auth {
         Ok(key)
     }
 
-    /// A private key as it is stored: encrypted if the cluster uses a master key.
-    fn stored_form(&self, env: &str, private_key: Vec<u8>) -> Vec<u8> {
-        match self.map.active_master_key() {
-            Some(key) => key.encrypt(&place(env), &hex::encode(private_key)).into(),
-            None => private_key,
-        }
-    }
-
     /// Encrypts the keys that were stored before the cluster had a master key.
     pub(crate) async fn encrypt_signing_keys(&self, scope: &Scope) -> AuthResult<()> {
         if self.map.active_master_key().is_none() {
@@ -198,12 +183,28 @@ impl Auth {
             }
             let stored = bson::Binary {
                 subtype: bson::spec::BinarySubtype::Generic,
-                bytes: self.stored_form(&scope.env, key.private_key),
+                bytes: stored_form(&self.map, &scope.env, key.private_key),
             };
             let update = doc! { "$set": { "private_key": stored } };
             self.store.update::<SigningKeyRecord>(scope, KEYS, doc! { "_id": key.kid }, update).await?;
         }
         Ok(())
+    }
+}
+
+/// Generates a signing key. Once it is stored as the newest, the first node that finds no published key publishes it.
+pub fn new_signing_key(map: &SharedMap, env: &str, number: i64, active_from_ms: i64) -> AuthResult<SigningKeyRecord> {
+    let (private_key, public_key) = SigningKey::generate()
+        .ok_or_else(|| AuthError::internal("failed to generate random bytes for a signing key"))?;
+    let private_key = stored_form(map, env, private_key);
+    Ok(SigningKeyRecord { kid: format!("k{number}"), number, private_key, public_key, active_from_ms })
+}
+
+/// A private key as it is stored: encrypted if the cluster uses a master key.
+fn stored_form(map: &SharedMap, env: &str, private_key: Vec<u8>) -> Vec<u8> {
+    match map.active_master_key() {
+        Some(key) => key.encrypt(&place(env), &hex::encode(private_key)).into(),
+        None => private_key,
     }
 }
 

@@ -5,6 +5,7 @@
 //! done in passes over pages. The area's marker records how far it is, so any node can continue it.
 
 mod access;
+mod lost_settings;
 mod owners;
 mod records;
 
@@ -91,6 +92,8 @@ enum Step {
     Merge(&'static str),
     /// Removes the present credentials that the restored timeline has revoked since the cluster left it.
     LostRevocations,
+    /// Changes the present settings as that timeline has. It precedes the steps that read them.
+    LostSettings,
 }
 
 const ON_USERS: [Pass; 3] = [Pass::Credentials, Pass::AddedIdentities, Pass::RemovedIdentities];
@@ -154,6 +157,7 @@ impl LocalCluster {
         }
         if let Some(settings) = settings {
             steps.extend([Step::Unhandled, Step::ForgetDeliveries]);
+            steps.extend((exists && source == target).then_some(Step::LostSettings));
             for env in &presents {
                 steps.push(Step::RemovedUsers(env.clone()));
                 steps.extend(ON_USERS.map(|pass| Step::Compare(env.clone(), pass)));
@@ -321,6 +325,7 @@ impl Reconciliation<'_> {
                 Box::pin(removed).await.map(|()| Vec::new())
             }
             Step::Merge(name) => Box::pin(self.merge(name, after)).await,
+            Step::LostSettings => Box::pin(self.follow_lost_settings(after)).await,
             Step::LostRevocations => Box::pin(self.remove_revoked(after)).await,
         }
     }

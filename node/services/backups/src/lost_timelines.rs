@@ -1,4 +1,4 @@
-//! Applies to operators and temporary keys the revocations of timelines that the cluster has left.
+//! Applies to operators, temporary keys and join tokens the revocations of timelines that the cluster has left.
 
 use bson::{Document, doc};
 use yunbase_auth::operators::records::{OPERATOR_SESSIONS, OPERATORS};
@@ -6,6 +6,7 @@ use yunbase_base::call::{Failure, Retry, malformed};
 use yunbase_base::cluster::records::KEYS;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::{Changes, Kept, or_empty};
+use yunbase_cluster::join_tokens;
 use yunbase_repository::{LOCKS_OUT, LostTimeline, OPERATOR_LINKS, OperatorAccess};
 
 use super::LocalCluster;
@@ -40,7 +41,8 @@ impl LocalCluster {
                 }
             }
         }
-        // Backups have neither sessions nor temporary keys, so any of the older ones may have been revoked.
+        // Backups have no sessions, temporary keys or join tokens, so any of the older ones may have been revoked.
+        join_tokens::revoke_until(&store, &self.map, until_ms, changes).await?;
         let temporary = doc! { "created_at_ms": { "$lte": until_ms }, "expires_at_ms": { "$gt": 0_i64 } };
         or_empty(store.remove_all(KEYS, temporary).await)?;
         or_empty(store.remove_all(OPERATOR_SESSIONS, doc! { "created_at_ms": { "$lte": until_ms } }).await).map(drop)

@@ -74,6 +74,32 @@ pub async fn permanent(store: &ClusterStore) -> Result<JoinTokenInfo, Failure> {
     Ok(JoinTokenInfo { id: PERMANENT.to_owned(), ..kept.map(|kept| kept.record).unwrap_or_default().into() })
 }
 
+async fn replace_permanent(store: &ClusterStore, map: &SharedMap, changes: &mut Changes) -> Result<(), Failure> {
+    let kept = store.kept_one::<SettingsRecord>(SETTINGS, SETTINGS_ID).await?.ok_or_else(not_founded)?;
+    let settings = SettingsRecord { join_secret: map.encrypt(JOIN_PLACE, &random_id()), ..kept.record.clone() };
+    let replaced = TokenRecord { id: PERMANENT.to_owned(), created_at_ms: now_ms(), ..TokenRecord::default() };
+    changes.expect_id(SETTINGS, SETTINGS_ID, &kept);
+    changes.put(SETTINGS, SETTINGS_ID, &settings)?;
+    changes.put(JOIN_TOKENS, PERMANENT, &replaced)
+}
+
+/// Adds to `changes` the revocation of all tokens that were created at `until_ms` or earlier, including the permanent one.
+pub async fn revoke_until(
+    store: &ClusterStore,
+    map: &SharedMap,
+    until_ms: i64,
+    changes: &mut Changes,
+) -> Result<(), Failure> {
+    let older = doc! { "created_at_ms": { "$lte": until_ms }, "expires_at_ms": { "$gt": now_ms() } };
+    for kept in store.kept::<TokenRecord>(JOIN_TOKENS, older).await? {
+        changes.remove(JOIN_TOKENS, &kept.record.id);
+    }
+    if permanent(store).await?.created_at_ms <= until_ms {
+        replace_permanent(store, map, changes).await?;
+    }
+    Ok(())
+}
+
 /// The service.
 pub struct JoinTokenService {
     store: ClusterStore,
@@ -142,14 +168,7 @@ impl JoinTokenService {
     async fn revoke(&self, origin: &Origin, id: &str) -> Result<bool, Failure> {
         let mut changes = Changes::default();
         if id == PERMANENT {
-            let kept = self.store.kept_one::<SettingsRecord>(SETTINGS, SETTINGS_ID);
-            let kept = kept.await?.ok_or_else(not_founded)?;
-            let settings =
-                SettingsRecord { join_secret: self.map.encrypt(JOIN_PLACE, &random_id()), ..kept.record.clone() };
-            let replaced = TokenRecord { id: PERMANENT.to_owned(), created_at_ms: now_ms(), ..TokenRecord::default() };
-            changes.expect_id(SETTINGS, SETTINGS_ID, &kept);
-            changes.put(SETTINGS, SETTINGS_ID, &settings)?;
-            changes.put(JOIN_TOKENS, PERMANENT, &replaced)?;
+            replace_permanent(&self.store, &self.map, &mut changes).await?;
         } else if self.unexpired().await?.iter().any(|token| token.id == id) {
             changes.remove(JOIN_TOKENS, id);
         } else {

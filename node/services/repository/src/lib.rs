@@ -59,6 +59,7 @@ pub use self::restore::{
 };
 pub use self::restore::{Everything, Restore, restored_policy};
 pub use self::restore::{LOCKS_OUT, LostTimeline, OPERATOR_LINKS, OperatorAccess, REVOKED_PREFIX};
+pub use self::restore::{LOST_SETTING_PREFIX, LostSetting};
 pub use archive::Archive;
 pub use cluster::{CLUSTER, Cluster, MESSAGE_BYTES_MAX};
 pub use drill::sample::SAMPLE_BYTES;

@@ -14,6 +14,7 @@ mod later;
 mod load;
 mod losses;
 mod lost;
+mod lost_settings;
 mod moment;
 mod names;
 mod notes;
@@ -56,6 +57,7 @@ use self::load::Loader;
 use self::losses::Losses;
 use self::lost::Lost;
 pub use self::lost::{LOCKS_OUT, LostTimeline, OPERATOR_LINKS, OperatorAccess, REVOKED_PREFIX};
+pub use self::lost_settings::{LOST_SETTING_PREFIX, LostSetting};
 use self::notes::{USERS, Users, documents_of};
 use self::payments::Payments;
 pub use self::policy::restored_policy;
@@ -336,6 +338,7 @@ impl Restore {
         }
         documents.extend(Box::pin(self.list_undone()).await?);
         documents.extend(self.list_revoked());
+        documents.extend(self.list_lost_settings()?);
         let marker = self.marker();
         let writes = documents.iter().filter_map(|document| {
             let (document, contents) = (document.to_vec().ok()?.into(), Vec::new());

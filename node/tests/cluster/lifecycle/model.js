@@ -162,6 +162,8 @@ class Model {
       .filter(([, { disabled, resets }]) => disabled || resets).map(([uid, { disabled, resets }]) => `${uid}/${disabled}/${resets}`);
     const [valid, known] = [before.flatMap(credentials), after.flatMap(revocations)];
     this.hasLostRevocation ||= after.flatMap(credentials).some((id) => !valid.includes(id)) || before.flatMap(revocations).some((one) => !known.includes(one));
+    const forms = (/** @type {Environment[]} */ all) => all.flatMap((one) => Object.entries(one.forms).map((form) => JSON.stringify([one.id, form])));
+    this.hasLostRevocation ||= forms(after).some((form) => !forms(before).includes(form));
     Object.assign(this.disk, structuredClone(image));
   }
 

@@ -194,3 +194,26 @@ fn older_code_gets_only_the_callers_that_it_was_written_for() {
         assert_eq!(callers::without_additions(Callers(list), earlier.map(Callers)), expected, "{list} {earlier:?}");
     }
 }
+
+#[test]
+fn a_lost_timeline_narrows_the_lists_of_callers_and_opens_none() {
+    let policy = |settings: &[(&str, &str)]| {
+        let mut policy = Policy::new(Preset::Production);
+        for (name, value) in settings {
+            policy.set(name, value).unwrap();
+        }
+        policy
+    };
+    let present = policy(&[("callers.pay", "@users,@wechat"), ("callers.stock", "pay"), ("callers.newer", "pay")]);
+    let restored = policy(&[("callers.report", "pay")]);
+    let lost = policy(&[
+        ("callers.pay", "@wechat"),
+        ("callers.stock", "@users,pay"),
+        ("callers.report", "@users,pay"),
+        (OUTSIDE_CALLS, "false"),
+    ]);
+    let result = present.with_revocations_of(&lost, &restored);
+    let lists: Vec<_> = result.lists().map(|(function, list)| (function, list.0)).collect();
+    assert_eq!(lists, [("newer", "pay"), ("pay", "@wechat"), ("report", "pay"), ("stock", "pay")]);
+    assert!(!result.allows(OUTSIDE_CALLS));
+}

@@ -16,6 +16,10 @@ const TOPOLOGY: Backup = No("it describes the machines and the history of one cl
 const SIGN_INS: Backup = No("operators sign in again");
 const BACKUP_STATUS: Backup = No("the next backup or drill writes it again");
 
+/// The collections that a restore keeps and that only the node writes, so that nobody can revoke anything in them.
+pub(super) const NEVER_SET: [&str; 4] =
+    ["_sys.browser_keys", "_sys.file_link_keys", "_sys.transfer_jobs", "_sys.removed_functions"];
+
 /// All system collections. An account is removed in the order of its rows.
 #[rustfmt::skip]
 pub const TABLE: &[State] = &[

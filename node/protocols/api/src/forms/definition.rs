@@ -3,6 +3,7 @@
 use bson::{Bson, Document};
 use serde::{Deserialize, Serialize};
 use yunbase_base::call::is_system;
+use yunbase_base::clock::now_ms;
 use yunbase_server_proto as proto;
 
 const FIELDS_MAX: usize = 64;
@@ -27,6 +28,9 @@ pub(super) struct Form {
     pub(super) editors: Vec<Editor>,
     pub(super) can_add: bool,
     pub(super) can_remove: bool,
+    /// Tells a restore whether the form is newer than a lost timeline.
+    #[serde(default)]
+    updated_at_ms: i64,
 }
 
 /// The time of creation keeps a later operator of the same name out.
@@ -113,6 +117,7 @@ impl Form {
             editors: Vec::new(),
             can_add: given.can_add,
             can_remove: given.can_remove,
+            updated_at_ms: now_ms(),
         })
     }
 

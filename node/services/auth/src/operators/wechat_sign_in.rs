@@ -55,6 +55,9 @@ struct Settings {
     base_url: String,
     page: String,
     version: String,
+    /// Tells a restore whether these settings are newer than a lost timeline.
+    #[serde(default)]
+    updated_at_ms: i64,
 }
 
 impl Settings {
@@ -170,6 +173,7 @@ impl Operators {
             base_url: record.base_url,
             page,
             version,
+            updated_at_ms: scope.now_ms,
         })
     }
 

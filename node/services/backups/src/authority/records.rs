@@ -49,7 +49,11 @@ impl Reconciliation<'_> {
     }
 
     /// The documents of the marker whose ids begin with `prefix`, which ends with a slash.
-    async fn read_marker<T: DeserializeOwned>(&self, prefix: &str, after: Vec<u8>) -> Result<Page<T>, Failure> {
+    pub(super) async fn read_marker<T: DeserializeOwned>(
+        &self,
+        prefix: &str,
+        after: Vec<u8>,
+    ) -> Result<Page<T>, Failure> {
         let filter = doc! { "_id": { "$gte": prefix, "$lt": prefix.replace('/', "0") } };
         self.read((&self.area.scope, &self.area.marker), filter, after).await
     }

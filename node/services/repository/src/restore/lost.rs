@@ -17,6 +17,7 @@ use yunbase_base::state;
 use yunbase_protocol::proto::{FinishRestoreRequest, ReadChangesRequest, RestoreId};
 
 use super::losses::Losses;
+use super::lost_settings::LostSetting;
 use super::notes::{Settings, full_note, note, text_of};
 use super::revocations::{Latest, VERSION, parsed, read, revoke};
 use super::{Restore, settings_at};
@@ -57,6 +58,7 @@ pub(super) struct Lost {
     pub(super) is_left: bool,
     /// The ids of the environment's credentials, by collection.
     credentials: BTreeMap<&'static str, Vec<String>>,
+    pub(super) settings: Vec<LostSetting>,
     pub(super) of_cluster: Option<LostInCluster>,
 }
 
@@ -166,6 +168,7 @@ impl Restore {
         }
         if self.chain.env != CLUSTER {
             self.find_lost_credentials(&left).await?;
+            self.find_lost_settings(&left).await?;
         }
         self.find_lost_in_cluster().await
     }
@@ -233,7 +236,7 @@ impl Restore {
         self.notes.extend(full_note("lost_operators", text, changed));
         let text = "these keys were revoked, and stop working in this cluster too";
         self.notes.extend(note("revoked_keys", text, keys.iter().cloned().collect()));
-        let text = "operators' sessions and temporary keys end if they began before the cluster left the timeline";
+        let text = "operators' sessions, temporary keys and join tokens end if they began before the cluster left the timeline";
         self.notes.extend(note("lost_sign_ins", text, vec![self.chain.timeline()]));
         self.lost.of_cluster = Some(LostInCluster { timelines, keys, settings });
         Ok(())

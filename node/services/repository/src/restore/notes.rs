@@ -76,7 +76,7 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    fn policy(&self) -> Policy {
+    pub(super) fn policy(&self) -> Policy {
         self.policy.clone().into()
     }
 
@@ -284,7 +284,7 @@ impl Restore {
         self.collections.get(collection).is_some_and(|one| one.documents + one.changes > 0)
     }
 
-    async fn present_settings(&self) -> Result<Settings> {
+    pub(super) async fn present_settings(&self) -> Result<Settings> {
         let request = ReadChangesRequest { env: self.plan.target.clone(), ..Default::default() };
         Ok(Settings::decode(&self.cluster.read_changes(request).await?.settings))
     }
