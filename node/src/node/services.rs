@@ -147,6 +147,7 @@ impl Services {
             ),
             timeout,
         });
+        files.collector().wait_for(Arc::<LocalCluster>::downgrade(&backups));
         let wechat = wechat::new(node, &auth, &keys, &functions)?;
         let senders =
             Senders::new((node.fail_fast(), timeout), map.clone(), functions.door().calls, Arc::new(SystemClock))?;

@@ -38,7 +38,7 @@ test('orders are stored ahead of the files of the first backup and of a new file
   const set = await site.value('backup', 'schedule', 'set', ...repo(relay.port, 'shop'));
   assert.equal(set.rate_limit, 'auto');
   await until(async () => (await site.value('backup', 'schedule', 'show')).environments[0].pending_bytes >= 4 << 20);
-  await site.refuses(['storage', 'purge', '--yes'], 6, /backups have yet to upload \d+ bytes/);
+  assert.equal((await site.value('storage', 'purge', '--yes')).space, 'freed when the continuous backup has caught up');
   const [bytes, began] = [relay.bytes, performance.now()];
   await site.cli('storage', 'cp', write('clip', clip), ':clip');
   await site.cli('db', 'insert', 'orders', '{"_id": "new"}');

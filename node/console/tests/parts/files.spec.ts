@@ -115,7 +115,7 @@ test('deleted files are counted, and purged after the name of the environment is
     ...answers,
     'FilePurge/PurgeFiles': ({ dryRun = false }) => {
       dryRuns.push(dryRun);
-      return { files: 214, bytes: 3 << 20, unreachableNodes: [3] };
+      return { files: 214, bytes: 3 << 20, unreachableNodes: [3], waitsForBackup: false };
     },
   });
   await asOperator(page);

@@ -1,5 +1,6 @@
 //! The stored backup schedule, and the state of each environment that it covers.
 
+use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use tonic::Status;
 use yunbase_base::call::{Failure, KeyDirectory as _};
@@ -7,6 +8,7 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::secret_box::SecretBox;
+use yunbase_files::BackupProgress;
 use yunbase_repository::{CLUSTER, Error, Location, Repository, S3Key, is_later};
 
 use super::{LocalCluster, failed};
@@ -119,6 +121,12 @@ impl Schedule {
     }
 }
 
+impl BackupProgress for LocalCluster {
+    fn has_stored(&self, at_ms: i64) -> BoxFuture<'_, bool> {
+        Box::pin(async move { self.is_stored(at_ms).await.unwrap_or(false) })
+    }
+}
+
 impl LocalCluster {
     pub(super) async fn schedule(&self) -> Result<Option<Schedule>, Failure> {
         let kept = self.store().kept_one(SCHEDULE, SCHEDULE).await?;
@@ -143,27 +151,17 @@ impl LocalCluster {
         Ok(until_ms)
     }
 
-    /// The time up to which the continuous backup has stored the changes of the environment that it lags most in. Unlike
-    /// [`Self::archived_until_ms`], it leaves out those whose first full backup has not completed.
-    pub async fn followed_until_ms(&self) -> Result<Option<i64>, Failure> {
-        let mut times = Vec::new();
+    /// Whether the continuous backup, if there is one, has the changes of all environments up to `at_ms` with their files.
+    async fn is_stored(&self, at_ms: i64) -> Result<bool, Failure> {
         if let Some(schedule) = self.schedule().await?.filter(|one| one.continuous && !one.paused) {
             for env in schedule.covered(&self.map).into_iter().filter(|env| env != CLUSTER) {
-                times.push(self.state(&schedule, &env).await?.until_ms);
+                let State { until_ms, pending_bytes, .. } = self.state(&schedule, &env).await?;
+                if until_ms < at_ms || is_later(until_ms, now_ms()) || pending_bytes > 0 {
+                    return Ok(false);
+                }
             }
         }
-        Ok(times.into_iter().filter(|until_ms| *until_ms > 0).min())
-    }
-
-    /// The content of files that the scheduled backups reference and have not uploaded yet, in all environments.
-    pub async fn pending_bytes(&self) -> Result<u64, Failure> {
-        let mut bytes = 0;
-        if let Some(schedule) = self.schedule().await?.filter(|one| !one.paused) {
-            for env in schedule.covered(&self.map) {
-                bytes += self.state(&schedule, &env).await?.pending_bytes;
-            }
-        }
-        Ok(bytes)
+        Ok(true)
     }
 
     /// The state of `env`, unless it is that of another repository or of an earlier environment of that name.

@@ -43,6 +43,7 @@ pub mod transfer;
 mod usage;
 
 pub use access::StorageAccess;
+pub use blobs::collect::BackupProgress;
 pub use deleted::DeletedPage;
 pub use detail::FileDetail;
 pub use error::{StorageError, StorageResult};

@@ -47,6 +47,7 @@ impl PurgeArgs {
         }
         let space = match purged.unreachable_nodes.first() {
             Some(node) => format!("freed when node {node} responds and runs this release"),
+            None if purged.waits_for_backup => "freed when the continuous backup has caught up".to_owned(),
             None => "freed within about a minute".to_owned(),
         };
         Ok(Outcome::of(Printed::Value(json!({ "purged": files, "bytes": bytes, "space": space }))))

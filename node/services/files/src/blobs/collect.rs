@@ -21,7 +21,7 @@
 mod early;
 
 use std::collections::HashSet;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -34,6 +34,7 @@ use yunbase_chunkstore::placement::Layout;
 use yunbase_chunkstore::{ChunkHash, CollectError, Listed};
 use yunbase_jobs::every;
 
+pub use self::early::BackupProgress;
 use super::Blobs;
 use super::found::Found;
 use super::references::References;
@@ -62,6 +63,8 @@ pub struct Collector {
     /// Candidates from the last pass that was allowed to delete.
     found: Mutex<Arc<Found>>,
     surplus: Surplus,
+    /// Weak, because the backups hold the files.
+    backup: OnceLock<Weak<dyn BackupProgress>>,
 }
 
 /// Unreferenced chunk counts.
@@ -99,6 +102,7 @@ impl Collector {
             grace,
             unreferenced_for,
             found: Mutex::default(),
+            backup: OnceLock::new(),
         }
     }
 

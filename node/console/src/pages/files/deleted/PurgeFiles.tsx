@@ -11,8 +11,9 @@ import { ConfirmByName } from '@/ui/ConfirmByName';
 import { useFormat } from '@/ui/format';
 import { CHANGED } from '../change/changes';
 
-function outcomeOf({ unreachableNodes }: PurgeFilesResponse) {
-  return unreachableNodes.length ? 'purge.doneAfterNodes' : 'purge.done';
+function outcomeOf({ unreachableNodes, waitsForBackup }: PurgeFilesResponse) {
+  if (unreachableNodes.length) return 'purge.doneAfterNodes';
+  return waitsForBackup ? 'purge.doneAfterBackup' : 'purge.done';
 }
 
 /** Deletes all deleted files permanently, after a dry run has counted them. */

@@ -8,12 +8,16 @@
 //! * **Unknown environments and nodes.** All nodes must know the same ones.
 //! * **Backups.** A backup reads chunks after their manifests, so a pass that nobody asked for waits until no backup is
 //!   reading. A purge does not, because a backup can take days. A full copy that misses content starts over.
+//! * **The continuous backup** reads content some time after its change, so every pass waits until that backup has stored
+//!   all changes up to the end of the scan. Only a purge on a disk that is short of space stops waiting.
 //!
 //! A download of a file that has been replaced or purged is not protected, and fails.
 
 use std::collections::HashSet;
+use std::sync::Weak;
 use std::time::{Duration, Instant};
 
+use futures::future::BoxFuture;
 use yunbase_chunkstore::ChunkHash;
 use yunbase_net::peer_proto::ChunkActivityReport;
 
@@ -25,9 +29,20 @@ const SETTLE_TIME: Duration = Duration::from_secs(15);
 /// Without a purge, downloads of replaced files get this long to finish.
 const DOWNLOAD_TIME: Duration = Duration::from_secs(60);
 const BACKUP_POLL: Duration = Duration::from_secs(2);
+/// How long a purge waits for the continuous backup while a disk is short of space. A backup that keeps up with an idle
+/// environment reports a time that is up to 72 seconds old.
+const BACKUP_WAIT_WHEN_SHORT: Duration = Duration::from_secs(90);
+/// Changes are dated by the clock of their leader, which may be ahead of this node's.
+const CLOCK_SKEW_MS: i64 = 2000;
 /// The pause between attempts doubles within these limits while they gain nothing.
 const PAUSE_MIN: Duration = Duration::from_secs(15);
 const PAUSE_MAX: Duration = Duration::from_secs(900);
+
+/// The progress of the continuous backup.
+pub trait BackupProgress: Send + Sync {
+    /// Whether it has stored all changes up to `at_ms` with their content, or there is no such backup. False if unknown.
+    fn has_stored(&self, at_ms: i64) -> BoxFuture<'_, bool>;
+}
 
 /// The outcome of an early pass.
 #[derive(Debug)]
@@ -40,6 +55,11 @@ pub(super) struct EarlyPass {
 }
 
 impl Collector {
+    /// Makes early passes wait for `backup`. Only the first call has an effect.
+    pub fn wait_for(&self, backup: Weak<dyn BackupProgress>) {
+        self.backup.get_or_init(|| backup);
+    }
+
     /// Serves requests to purge, and relieves a disk that is short of space. Never returns.
     pub(super) async fn collect_early(&self) {
         let mut unfinished = None;
@@ -81,7 +101,8 @@ impl Collector {
         pass.is_some_and(|pass| pass.kept == 0 || asked_ms <= pass.fence_ms)
     }
 
-    /// Waits `settle` before the scan for references. With `linger`, waits that long after it, and then for backups.
+    /// Waits `settle` before the scan for references. With `linger`, which a purge lacks, waits that long after it, and
+    /// then for all backups that are reading.
     pub(super) async fn early_pass(&self, settle: Duration, linger: Option<Duration>) -> StorageResult<EarlyPass> {
         let store = &self.blobs.inner.store;
         let (began, began_ms) = (Instant::now(), self.now_ms());
@@ -106,8 +127,10 @@ impl Collector {
             }
         }
         let mut references = Some(self.references().await?);
-        if let Some(linger) = linger {
-            tokio::time::sleep(linger).await;
+        let scanned_ms = self.clock.now_unix_ms();
+        tokio::time::sleep(linger.unwrap_or_default()).await;
+        self.wait_for_backup(scanned_ms + CLOCK_SKEW_MS, linger.is_none()).await;
+        if linger.is_some() {
             while self.is_backing_up().await? {
                 tokio::time::sleep(BACKUP_POLL).await;
             }
@@ -133,6 +156,25 @@ impl Collector {
             if after.is_none() {
                 return Ok(EarlyPass { deleted, kept, fence_ms });
             }
+        }
+    }
+
+    /// Waits until the continuous backup has stored the changes up to `at_ms`, or a purge must relieve a disk.
+    async fn wait_for_backup(&self, at_ms: i64, is_purge: bool) {
+        let began = Instant::now();
+        while let Some(backup) = self.backup.get().and_then(Weak::upgrade) {
+            if backup.has_stored(at_ms).await {
+                return;
+            }
+            drop(backup);
+            if is_purge && began.elapsed() >= BACKUP_WAIT_WHEN_SHORT && self.blobs.inner.store.is_short().await {
+                tracing::warn!(
+                    "a disk is short of space, so the purge no longer waits for the continuous backup, which may lose \
+                     the content of replaced and purged files; run `yunbase backup schedule show` to see why it is behind"
+                );
+                return;
+            }
+            tokio::time::sleep(BACKUP_POLL).await;
         }
     }
 

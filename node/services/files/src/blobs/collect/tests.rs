@@ -217,7 +217,7 @@ async fn a_purge_deletes_the_chunks_of_its_files_and_no_others() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_purge_keeps_what_an_upload_on_another_node_needs_and_waits_for_no_backup() {
+async fn a_purge_keeps_what_an_upload_on_another_node_needs_and_waits_for_no_full_backup() {
     let bed = Fixture::new(3).await;
     let hashes = put_and_delete(&bed, "f", 1).await;
     bed.clock.pass(HOUR);
@@ -243,6 +243,45 @@ async fn a_purge_keeps_what_an_upload_on_another_node_needs_and_waits_for_no_bac
     blobs.note_backup(1 << 30);
     let purging = tokio::time::timeout(Duration::from_secs(120), collect_early(&bed));
     assert!(purging.await.expect("no wait").expect("a pass") > 0);
+}
+
+/// A continuous backup that has reached a time.
+struct Reached {
+    until_ms: Mutex<i64>,
+    asked: tokio::sync::Notify,
+}
+
+impl BackupProgress for Reached {
+    fn has_stored(&self, at_ms: i64) -> BoxFuture<'_, bool> {
+        let has_stored = at_ms <= *self.until_ms.lock();
+        self.asked.notify_one();
+        Box::pin(std::future::ready(has_stored))
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_purge_keeps_replaced_content_until_the_continuous_backup_has_stored_it() {
+    let bed = Fixture::new(1).await;
+    let collector = bed.nodes[0].files.collector();
+    let replaced = chunks_of(&put(&bed, "f", &noise(200_000, 1)).await);
+    put(&bed, "f", b"new").await;
+    bed.clock.pass(HOUR);
+    // The backup has stalled only a second ago.
+    let until_ms = Mutex::new(collector.clock.now_unix_ms() - 1000);
+    let backup = Arc::new(Reached { until_ms, asked: tokio::sync::Notify::new() });
+    collector.wait_for(Arc::<Reached>::downgrade(&backup));
+
+    let mut pass = Box::pin(collector.early_pass(Duration::ZERO, None));
+    for _ in 0..2 {
+        tokio::select! {
+            outcome = &mut pass => panic!("the pass did not wait: {outcome:?}"),
+            () = backup.asked.notified() => {}
+        }
+    }
+    assert_eq!(counts(&bed, &replaced).await, [replaced.len()]);
+    *backup.until_ms.lock() = i64::MAX;
+    pass.await.expect("a pass");
+    assert_eq!(counts(&bed, &replaced).await, [0]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
