@@ -9,7 +9,7 @@
 //! * **Backups.** A backup reads chunks after their manifests, so a pass that nobody asked for waits until no backup is
 //!   reading. A purge does not, because a backup can take days. A full copy that misses content starts over.
 //! * **The continuous backup** reads content some time after its change, so every pass waits until that backup has stored
-//!   all changes up to the end of the scan. Only a purge on a disk that is short of space stops waiting.
+//!   all changes up to the end of the scan.
 //!
 //! A download of a file that has been replaced or purged is not protected, and fails.
 
@@ -29,9 +29,6 @@ const SETTLE_TIME: Duration = Duration::from_secs(15);
 /// Without a purge, downloads of replaced files get this long to finish.
 const DOWNLOAD_TIME: Duration = Duration::from_secs(60);
 const BACKUP_POLL: Duration = Duration::from_secs(2);
-/// How long a purge waits for the continuous backup while a disk is short of space. A backup that keeps up with an idle
-/// environment reports a time that is up to 72 seconds old.
-const BACKUP_WAIT_WHEN_SHORT: Duration = Duration::from_secs(90);
 /// Changes are dated by the clock of their leader, which may be ahead of this node's.
 const CLOCK_SKEW_MS: i64 = 2000;
 /// The pause between attempts doubles within these limits while they gain nothing.
@@ -129,7 +126,7 @@ impl Collector {
         let mut references = Some(self.references().await?);
         let scanned_ms = self.clock.now_unix_ms();
         tokio::time::sleep(linger.unwrap_or_default()).await;
-        self.wait_for_backup(scanned_ms + CLOCK_SKEW_MS, linger.is_none()).await;
+        self.wait_for_backup(scanned_ms + CLOCK_SKEW_MS).await;
         if linger.is_some() {
             while self.is_backing_up().await? {
                 tokio::time::sleep(BACKUP_POLL).await;
@@ -159,21 +156,13 @@ impl Collector {
         }
     }
 
-    /// Waits until the continuous backup has stored the changes up to `at_ms`, or a purge must relieve a disk.
-    async fn wait_for_backup(&self, at_ms: i64, is_purge: bool) {
-        let began = Instant::now();
+    /// Waits until the continuous backup has stored the changes up to `at_ms`.
+    async fn wait_for_backup(&self, at_ms: i64) {
         while let Some(backup) = self.backup.get().and_then(Weak::upgrade) {
             if backup.has_stored(at_ms).await {
                 return;
             }
             drop(backup);
-            if is_purge && began.elapsed() >= BACKUP_WAIT_WHEN_SHORT && self.blobs.inner.store.is_short().await {
-                tracing::warn!(
-                    "a disk is short of space, so the purge no longer waits for the continuous backup, which may lose \
-                     the content of replaced and purged files; run `yunbase backup schedule show` to see why it is behind"
-                );
-                return;
-            }
             tokio::time::sleep(BACKUP_POLL).await;
         }
     }
