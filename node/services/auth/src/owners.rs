@@ -6,6 +6,7 @@
 
 mod documents;
 mod hold;
+mod late_writes;
 mod leftovers;
 #[cfg(test)]
 mod tests;
@@ -93,6 +94,7 @@ impl Auth {
         for former in self.former_holders(scope, openid).await? {
             self.give_up_openid(scope, &former).await?;
         }
+        self.settle_unlinks_of(scope, openid, Some(uid)).await?;
         let pending = self.begin_move(scope, uid).await?;
         let filter = doc! { "_id": uid, "openid": { "$exists": false } };
         let set = doc! { "$set": { "openid": openid, "updated_at_ms": scope.now_ms } };
@@ -122,14 +124,8 @@ impl Auth {
         let last_restore = self.require_no_hold(scope).await?;
         // If the move fails halfway, the sweep takes it back.
         self.begin_move(scope, &user.uid).await?;
-        let refused = self.move_documents(scope, openid, &user.uid).await?;
-        if refused > 0 {
-            let message = format!(
-                "{refused} documents cannot be separated from the WeChat account; an administrator finds the cause in the server log"
-            );
-            return Err(AuthError::new(Reason::FailedPrecondition, message));
-        }
-        self.record_unlink(scope, openid, &user.uid).await?;
+        self.move_from_openid(scope, openid, &user.uid).await?;
+        self.record_unlink(scope, openid, &user.uid, Some(scope.now_ms + SETTLE_MS)).await?;
         self.record_heir(scope, openid, &user.uid).await?;
         // The lasting links of the user's files still name the openid.
         let set = doc! { "former_openid": openid, "updated_at_ms": scope.now_ms };
@@ -148,9 +144,28 @@ impl Auth {
     }
 
     /// Records that the user gives up the openid or unionid `former`. It follows the move, whose writes must not be undone either.
-    pub(crate) async fn record_unlink(&self, scope: &Scope, former: &str, uid: &str) -> AuthResult<()> {
-        let unlink = Unlink::new(former, uid, self.clock.now_unix_ms());
+    /// With `due_at_ms`, the move is repeated then, or before the openid gets its next user.
+    pub(crate) async fn record_unlink(
+        &self,
+        scope: &Scope,
+        former: &str,
+        uid: &str,
+        due_at_ms: Option<i64>,
+    ) -> AuthResult<()> {
+        let unlink = Unlink { due_at_ms, ..Unlink::new(former, uid, self.clock.now_unix_ms()) };
         self.store.put(scope, UNLINKS, &unlink.id, &unlink).await
+    }
+
+    /// Fails if a document stays under `openid`.
+    async fn move_from_openid(&self, scope: &Scope, openid: &str, uid: &str) -> AuthResult<()> {
+        let refused = self.move_documents(scope, openid, uid).await?;
+        if refused > 0 {
+            let message = format!(
+                "{refused} documents cannot be separated from the WeChat account; an administrator finds the cause in the server log"
+            );
+            return Err(AuthError::new(Reason::FailedPrecondition, message));
+        }
+        Ok(())
     }
 
     async fn move_documents(&self, scope: &Scope, from: &str, to: &str) -> AuthResult<u64> {
@@ -266,6 +281,6 @@ impl Auth {
         for pending in due {
             self.continue_move(scope, &pending).await?;
         }
-        Ok(())
+        self.settle_due_unlinks(scope).await
     }
 }

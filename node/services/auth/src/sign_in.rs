@@ -94,6 +94,9 @@ impl Auth {
             return Ok(known);
         }
         self.charge_creation(scope).await?;
+        if let Some(openid) = openid {
+            self.settle_unlinks_of(scope, openid, None).await?;
+        }
         self.user_by_or_new(scope, identity, || UserRecord {
             openid: openid.map(str::to_owned),
             ..self.new_user(scope, LoginType::Anonymous)
@@ -286,6 +289,7 @@ impl Auth {
                         self.give_up_openid(scope, &former).await?;
                     }
                 }
+                self.settle_unlinks_of(scope, &openid, None).await?;
                 self.user_by_or_new(scope, &first, || UserRecord {
                     openid: Some(openid.clone()),
                     unionid: unionid.clone(),

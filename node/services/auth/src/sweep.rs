@@ -43,7 +43,7 @@ pub fn run(auth: Arc<Auth>, lead: Arc<dyn Lead>, stop: watch::Receiver<bool>) ->
                 let scope = Scope { deadline: Instant::now() + MOVES_TIMEOUT, ..scope };
                 tokio::select! {
                     moved = auth.continue_moves(&scope) => if let Err(error) = moved {
-                        errors.push(format!("failed to move users' documents to their openids in {env}: {error}"));
+                        errors.push(format!("failed to move users' documents to their openids or uids in {env}: {error}"));
                     },
                     _ = stop.wait_for(|stopping| *stopping) => break,
                 }

@@ -341,7 +341,7 @@ impl Auth {
         let mut others = wechat_ids(linked);
         others.retain(|id| user.openid.as_ref() != Some(id));
         for former in &others {
-            self.record_unlink(scope, former, &user.uid).await?;
+            self.record_unlink(scope, former, &user.uid, None).await?;
         }
         let is_union = |identity: &&IdentityRecord| user.unionid.is_some() && identity.provider_user_id == user.unionid;
         if linked.iter().any(is_union) {

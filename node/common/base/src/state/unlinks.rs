@@ -32,6 +32,12 @@ pub struct Unlink {
     pub uid: String,
     /// When the user's documents had left it.
     pub at: DateTime,
+    /// Present until the move from an openid has been repeated for calls that were still running: when the sweep repeats it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub due_at_ms: Option<i64>,
+    /// Until this time, one request may be repeating the move.
+    #[serde(default)]
+    pub claimed_until_ms: i64,
     /// Whether the user had it again when [`since`] read the record.
     #[serde(skip)]
     pub is_regained: bool,
@@ -53,13 +59,15 @@ impl Unlink {
             former: former.to_owned(),
             uid: uid.to_owned(),
             at: DateTime::from_millis(now_ms),
+            due_at_ms: None,
+            claimed_until_ms: 0,
             is_regained: false,
         }
     }
 
     /// The indexes of the collection.
     pub fn layout() -> Layout {
-        Layout { indexes: vec![Index::expiry("at", LIFE)], total: None }
+        Layout { indexes: vec![Index::expiry("at", LIFE), Index::of("former_1", &["former"])], total: None }
     }
 }
 

@@ -427,3 +427,54 @@ async fn earlier_data_goes_to_the_user_of_its_time_unless_she_has_the_openid_aga
     shop.link().await;
     assert_eq!(moves_since(&store, &scope, now_ms).await.unwrap(), Moves::new());
 }
+
+/// A shop whose user has unlinked WeChat, after which a call of hers has stored an order.
+async fn shop_with_late_order() -> Shop {
+    let shop = Shop::new().await;
+    shop.link().await;
+    assert!(shop.auth.remove_link(&shop.at(), &shop.alice.sub, "wechat:wx1:o-1", false).await.unwrap());
+    shop.add("orders", doc! { "_id": 1, "_openid": OPENID }).await;
+    shop
+}
+
+#[tokio::test]
+async fn a_late_write_leaves_the_openid_before_its_next_sign_in() {
+    let shop = shop_with_late_order().await;
+    let (auth, uid) = (&shop.auth, shop.alice.sub.as_str());
+    shop.add(FILES, doc! { "_id": "a.png", "_openid": OPENID }).await;
+    let claim = doc! { "claimed_until_ms": shop.at().now_ms + 60_000 };
+    auth.store.set_all(&shop.at(), UNLINKS, doc! {}, claim).await.unwrap();
+    let refused = auth.sign_in_with_wechat(&shop.at(), "wx1".into(), OPENID.into(), None, false, true).await;
+    assert_eq!(refused.map(drop).unwrap_err().reason, Reason::Unavailable);
+
+    shop.fixture.pass(60_000);
+    let next = shop.sign_in_by_wechat().await;
+    assert_eq!(shop.owners(FILES), [uid]);
+    shop.add("orders", doc! { "_id": 2, "_openid": OPENID }).await;
+    auth.delete_user(&shop.at(), &next.sub).await.unwrap();
+    shop.sweep_after(SETTLE_MS).await;
+    assert_eq!(shop.owners("orders"), [uid, OPENID], "the move is repeated only once");
+}
+
+#[tokio::test]
+async fn a_late_write_leaves_the_openid_before_its_next_link() {
+    let mut shop = shop_with_late_order().await;
+    let uid = shop.alice.sub.clone();
+    shop.alice = shop.auth.newcomer(ENV, "bobby").await;
+    shop.link().await;
+    assert_eq!(shop.owners("orders"), [uid]);
+}
+
+#[tokio::test]
+async fn the_sweep_moves_a_late_write_unless_the_openid_has_a_user() {
+    let shop = shop_with_late_order().await;
+    shop.sweep_after(SETTLE_MS).await;
+    assert_eq!(shop.owners("orders"), [shop.alice.sub.as_str()]);
+
+    // A node of release 0.6.0 gives the openid away without settling.
+    let shop = shop_with_late_order().await;
+    let bobby = shop.auth.newcomer(ENV, "bobby").await.sub;
+    shop.auth.change_user(&shop.at(), &bobby, doc! { "openid": OPENID }).await.unwrap();
+    shop.sweep_after(SETTLE_MS).await;
+    assert_eq!(shop.owners("orders"), [OPENID]);
+}
