@@ -96,6 +96,16 @@ impl Context {
     }
 }
 
+/// The `reads` of the response to a forwarded call.
+fn encode_reads(reads: Option<&Reads>) -> String {
+    reads.and_then(|reads| serde_json::to_string(reads).ok()).unwrap_or_default()
+}
+
+/// `None` if the other node has recorded none. A description that cannot be read stands for any document.
+fn decode_reads(text: &str) -> Option<Reads> {
+    (!text.is_empty()).then(|| serde_json::from_str(text).unwrap_or_else(|_| Reads::unobserved()))
+}
+
 /// Makes it final that no node can run functions. Timers and triggers retry until one can, but a client should not wait for that.
 pub(crate) fn without_waiting(mut failure: Failure) -> Failure {
     if failure.kind() == Some(&FailureKind::NoNodeRuns) {
@@ -242,9 +252,8 @@ impl PeerClient {
                     if let Some(fence) = context.fence.as_ref().filter(|_| response.get_ref().is_interrupted) {
                         fence.interrupt();
                     }
-                    let reads = response.get_ref().reads.as_str();
-                    if !reads.is_empty() {
-                        context.note_reads(serde_json::from_str(reads).unwrap_or_else(|_| Reads::unobserved()));
+                    if let Some(reads) = decode_reads(&response.get_ref().reads) {
+                        context.note_reads(reads);
                     }
                     match ran(response.into_inner()) {
                         Ran::Answered(outcome) => return Some(outcome),
@@ -498,7 +507,7 @@ impl Functions for PeerFunctions {
     async fn run(&self, request: Request<RunFunctionRequest>) -> Result<Response<RunFunctionResponse>, Status> {
         let (call, context) = forwarded(request).map_err(Status::invalid_argument)?;
         let (ran, is_interrupted, reads) = self.calls.run_forwarded(&call, context).await;
-        let reads = reads.and_then(|reads| serde_json::to_string(&reads).ok()).unwrap_or_default();
+        let reads = encode_reads(reads.as_ref());
         Ok(Response::new(RunFunctionResponse { is_interrupted, reads, ..to_response(ran) }))
     }
 

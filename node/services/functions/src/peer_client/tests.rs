@@ -119,3 +119,14 @@ fn calls_and_their_outcomes_survive_the_journey() {
     let unable = ran(to_response(Ran::Unable("no Node.js".into())));
     assert!(matches!(unable, Ran::Unable(why) if why == "no Node.js"));
 }
+
+#[test]
+fn the_reads_of_a_forwarded_call_return_unchanged() {
+    use yunbase_docdb_core::history::Read;
+
+    let reads = Reads::from(Read { ids: vec![i64::MIN], words: vec![i64::MAX], ..Read::all_of("orders") });
+    assert_eq!(decode_reads(&encode_reads(Some(&reads))), Some(reads));
+    assert_eq!(decode_reads(&encode_reads(Some(&Reads::default()))), Some(Reads::default()));
+    assert_eq!(decode_reads(&encode_reads(None)), None);
+    assert_eq!(decode_reads("{"), Some(Reads::unobserved()));
+}

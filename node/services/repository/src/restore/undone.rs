@@ -142,6 +142,28 @@ struct PushApp {
     routes: BTreeMap<String, String>,
 }
 
+/// How an environment can be paid.
+#[derive(Default)]
+struct Means {
+    has_merchants: bool,
+    takes_virtual: bool,
+}
+
+impl Means {
+    fn add_app(&mut self, app: &PushApp) {
+        self.takes_virtual |= app.routes.keys().any(|kind| kind == "*" || kind.starts_with("xpay_"));
+    }
+
+    /// Describes the payments of the last `age_ms` whose records may have expired.
+    fn unrecorded(&self, age_ms: i64) -> Option<&'static str> {
+        if self.has_merchants && age_ms >= ORDER_KNOWN_MS {
+            return Some("payments of more than 60 days ago, whose records may have expired");
+        }
+        (self.takes_virtual && age_ms >= NOTICE_LIFE_MS)
+            .then_some("virtual payments, which have a route and leave no record after seven days")
+    }
+}
+
 fn parse<T: DeserializeOwned>(document: &[u8]) -> Option<T> {
     bson::deserialize_from_slice(document).ok()
 }
@@ -302,19 +324,13 @@ impl Restore {
 
     /// Describes the payments after the moment of which no record may be left, if there can have been any.
     async fn unrecorded_payments(&self) -> Result<Option<&'static str>> {
+        let mut means = Means::default();
         let age_ms = now_ms() - self.plan.at_ms;
-        let (mut has_merchants, mut takes_virtual) = (false, false);
-        if age_ms >= ORDER_KNOWN_MS {
-            self.visit_kept(MERCHANTS, |_: Document| has_merchants = true).await?;
-            if has_merchants {
-                return Ok(Some("payments of more than 60 days ago, whose records may have expired"));
-            }
-        }
         if age_ms >= NOTICE_LIFE_MS {
-            let is_virtual = |kind: &String| kind == "*" || kind.starts_with("xpay_");
-            self.visit_kept(PUSH_APPS, |app: PushApp| takes_virtual |= app.routes.keys().any(is_virtual)).await?;
+            self.visit_kept(MERCHANTS, |_: Document| means.has_merchants = true).await?;
+            self.visit_kept(PUSH_APPS, |app: PushApp| means.add_app(&app)).await?;
         }
-        Ok(takes_virtual.then_some("virtual payments, which have a route and leave no record after seven days"))
+        Ok(means.unrecorded(age_ms))
     }
 
     pub(super) async fn effects_on_payments(&self) -> Result<Vec<RestoreNote>> {
@@ -370,4 +386,29 @@ impl Restore {
 
 fn part<T: Clone>(all: &[T], number: usize) -> Vec<T> {
     all.chunks(IDS_PER_DOCUMENT).nth(number).unwrap_or_default().to_vec()
+}
+
+#[cfg(test)]
+mod tests {
+    use bson::rawdoc;
+
+    use super::{Means, NOTICE_LIFE_MS, ORDER_KNOWN_MS, parse};
+
+    #[test]
+    fn a_restore_is_refused_beyond_the_records_of_the_payments_that_an_environment_takes() {
+        let routed = |app: bson::RawDocumentBuf| {
+            let mut means = Means::default();
+            means.add_app(&parse(app.as_bytes()).unwrap());
+            means
+        };
+        for app in [rawdoc! { "routes": { "xpay_coin_pay_notify": "f" } }, rawdoc! { "routes": { "*": "f" } }] {
+            let means = routed(app);
+            assert_eq!(means.unrecorded(NOTICE_LIFE_MS - 1), None);
+            assert!(means.unrecorded(NOTICE_LIFE_MS).is_some());
+        }
+        assert_eq!(routed(rawdoc! { "routes": { "text": "f" } }).unrecorded(ORDER_KNOWN_MS), None);
+        let merchant = Means { has_merchants: true, takes_virtual: false };
+        assert_eq!(merchant.unrecorded(ORDER_KNOWN_MS - 1), None);
+        assert!(merchant.unrecorded(ORDER_KNOWN_MS).is_some());
+    }
 }
