@@ -20,7 +20,7 @@ use yunbase_protocol::proto;
 use yunbase_repository::CLUSTER;
 
 use super::area::{Area, PROGRESS, replaced};
-use super::{LocalCluster, failed, storage_failed};
+use super::{LocalCluster, failed, scope, storage_failed};
 use yunbase_cluster::founding::claim_name;
 use yunbase_cluster::moves;
 
@@ -69,6 +69,12 @@ impl LocalCluster {
             _ => return Err(replaced(env)),
         };
         let earlier = store.kept_one::<OpenRestore>(RESTORES, env).await.map_err(failed)?;
+        // An earlier restore may have replaced the data and then stopped. The new record would forget the payments made meanwhile.
+        let unfinished = earlier.as_ref().filter(|kept| kept.record.is_finishing && !kept.record.creates_environment);
+        if let Some(kept) = unfinished.filter(|_| !request.creates_environment) {
+            let payments = self.payments(scope(env));
+            Box::pin(payments.hold_concurrent(kept.record.began_at_ms, false)).await.map_err(failed)?;
+        }
         let open = OpenRestore {
             env: env.clone(),
             group,
