@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use yunbase_base::call::ReadLevel;
 
 use crate::pay::undelivered::lacks_writes;
-use crate::records::{LOOKUPS, NOTICES};
+use crate::records::{LOOKUPS, NOTICES, UNDO_CHECKS};
 use crate::{Context, Wechat};
 
 /// Between two reads of the records.
@@ -50,6 +50,11 @@ pub fn holds_timers(wechat: Arc<Wechat>, env: String) -> BoxFuture<'static, bool
             return true;
         }
         let context = Context::of_node(&env, Instant::now() + READ_TIMEOUT);
+        // The same is true of an undo, which removes its records after it has held them.
+        let checks = wechat.collection(&context, UNDO_CHECKS);
+        if !checks.count(doc! {}).await.is_ok_and(|count| count == 0) {
+            return true;
+        }
         let notices = wechat.collection(&context, NOTICES);
         let first = notices.find::<Document>(lacks_writes(), "due_ms", 1, ReadLevel::Linearizable);
         !first.await.is_ok_and(|found| found.is_empty())

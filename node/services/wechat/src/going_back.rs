@@ -10,6 +10,7 @@
 //!
 //! Every step can be repeated.
 
+pub(crate) mod check;
 mod deliveries;
 mod level5;
 mod restore;

@@ -21,6 +21,8 @@ pub(crate) const LOOKUPS: &str = "_sys.pay_lookups";
 pub(crate) const REFUNDS: &str = "_sys.pay_refunds";
 /// [`RefusedNotice`]s.
 pub(crate) const REFUSALS: &str = "_sys.pay_refusals";
+/// [`UndoCheck`](crate::going_back::check::UndoCheck)s.
+pub(crate) const UNDO_CHECKS: &str = "_sys.undo_checks";
 /// The settings of message push.
 pub(crate) const PUSH_APPS: &str = "_sys.wechat_push";
 

@@ -8,8 +8,8 @@ const { APP } = require('./outside');
 const { Shop, bearer } = require('./shop');
 const { BACKED_UP, TABLE, assertRows, read, stateOf, withSettings } = require('./table');
 
-/** These have one document, which never changes. */
-const CONSTANT = ['_sys.settings', '_sys.file_link_keys', '_sys.notice_receivers', 'operator_wechat_settings', 'backup_schedule'];
+/** These have one document, which never changes. Only an interrupted undo leaves one in `_sys.undo_checks`. */
+const CONSTANT = ['_sys.settings', '_sys.file_link_keys', '_sys.notice_receivers', '_sys.undo_checks', 'operator_wechat_settings', 'backup_schedule'];
 
 const shop = new Shop(Shop.site(26300));
 const custom = (row, cases) => cases[row.name] ?? assert.fail(`the test does not say what becomes of ${row.name}`);
@@ -49,7 +49,7 @@ before(async () => {
 });
 
 test('the shop fills every collection that backups have', () => {
-  assert.deepEqual(BACKED_UP.map(({ name }) => name).filter((name) => first[name].length === 0), []);
+  assert.deepEqual(BACKED_UP.map(({ name }) => name).filter((name) => first[name].length === 0), ['_sys.undo_checks']);
 });
 
 test('a drill calls no merchant, sender or service', async () => {

@@ -75,6 +75,7 @@ pub const TABLE: &[State] = &[
     row("_sys.pay_lookups", Environment, Yes, Merge, Carry, Unrelated),
     row("_sys.pay_refunds", Environment, Yes, Merge, Carry, Unrelated),
     row("_sys.notice_receivers", Environment, Yes, Merge, Carry, Unrelated),
+    row("_sys.undo_checks", Environment, Yes, RollBack, Carry, Expires("a minute")),
     row("_sys.pay_refusals", Environment, Yes, Merge, Carry, Unrelated),
 
     row("policies", Attached("_id"), Yes, Custom, Carry, Unrelated),

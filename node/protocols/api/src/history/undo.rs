@@ -1,7 +1,7 @@
 //! Runs one part of an undo: it plans a page of documents, applies it, and goes on until the part is over.
 //!
-//! One command is under way at a time, so the writes of customers pass between them. The node keeps no state of an undo: the caller
-//! has its position, and the history marks what has been reverted.
+//! One command is under way at a time, so the writes of customers pass between them. The node stores no position of an undo: the caller
+//! has it, and the history marks what has been reverted.
 
 use std::time::{Duration, Instant};
 
@@ -156,6 +156,7 @@ pub(super) async fn run(
     let records = GoingBack { store, scope: scope.clone(), map, now_ms: now_ms() };
     let mut money = UndoneMoney::new(records, collection, &undo, request.dry_run);
     let began = Instant::now();
+    let mut is_writing = false;
     let pages = async {
         loop {
             let from = hex::decode(&cursor.from).map_err(|_| wrong_cursor())?;
@@ -163,7 +164,9 @@ pub(super) async fn run(
             Box::pin(money.before(&plan, cursor.from.is_empty() && plan.next.is_empty())).await?;
             if !request.dry_run && !plan.candidates.is_empty() {
                 let step = plan.step(&undo, author.clone(), runs_triggers)?;
+                is_writing = true;
                 let reply = service.documents.run(scope, step.into_op(collection)).await?;
+                is_writing = false;
                 let reverted: Reverted = reply.try_into()?;
                 plan.counts = reverted.counts;
                 for (at, reason) in reverted.conflicts {
@@ -185,7 +188,7 @@ pub(super) async fn run(
     };
     let written = Box::pin(pages).await;
     // The earlier pages stay written if a later one fails or is refused.
-    let held = Box::pin(money.finish()).await;
+    let held = Box::pin(money.finish(!is_writing)).await;
     written?;
     response.held_notices = held?;
     Ok(response)

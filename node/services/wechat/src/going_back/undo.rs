@@ -1,26 +1,26 @@
 //! Applies the rule to an undo, page by page. Notices are held before their documents change, so an undo that is interrupted
-//! loses none.
+//! loses none. Those that are delivered meanwhile are judged afterwards, in `check`.
 
 use std::collections::BTreeSet;
 
 use bson::{DateTime, Document, doc};
+use yunbase_base::clock::now_ms;
 use yunbase_base::functions::limits::TIMEOUT_S_MAX;
 use yunbase_base::mutant;
 use yunbase_docdb_core::history::{
     Extent, Kind, Plan, Request, Reversal, ReversedDocument, Selection, Undo, Write, word,
 };
 
+use super::check::Undone;
 use super::deliveries::Delivery;
 use super::verdict::{Findings, Reach, Step};
-use super::{GoingBack, IDS_AT_ONCE, Result};
-use crate::records::{NOTICES, ORDERS, Order, REFUNDS};
+use super::{CLOCK_MARGIN_MS, GoingBack, IDS_AT_ONCE, Result};
+use crate::records::{MERCHANTS, NOTICES, ORDERS, Order, PUSH_APPS, REFUNDS};
 
 /// How long after the acceptance of a notice the writes of its triggers are looked for.
 pub(super) const TRIGGER_DELAY_MS_MAX: i64 = 3_600_000;
 /// The quarters of a second for which an undo waits for running calls before it is refused.
 const PAUSES_BEFORE_MAX: usize = 8;
-/// The same after it has written. It waits longer, because it must then hold their notices for an operator.
-const PAUSES_AFTER_MAX: usize = 20;
 
 /// What one part of an undo does to payments and refunds.
 pub struct UndoneMoney<'a> {
@@ -28,7 +28,7 @@ pub struct UndoneMoney<'a> {
     collection: &'a str,
     undo: &'a Undo,
     is_preview: bool,
-    /// Whether the environment has any record of a payment; `None` before the first page.
+    /// Whether the environment has any record of a payment, or can get one; `None` before the first page.
     has_payments: Option<bool>,
     /// Those that can concern changes from `loaded_from_ms` on.
     deliveries: Vec<Delivery>,
@@ -37,6 +37,8 @@ pub struct UndoneMoney<'a> {
     marked_after_ms: i64,
     /// The documents of the pages so far. The time of a part bounds them.
     reversed: Vec<ReversedDocument>,
+    /// The ids of the stored checks of those pages.
+    checks: Vec<String>,
     held: BTreeSet<String>,
 }
 
@@ -64,6 +66,7 @@ impl<'a> UndoneMoney<'a> {
             loaded_from_ms: i64::MAX,
             marked_after_ms: i64::MAX,
             reversed: Vec::new(),
+            checks: Vec::new(),
             held: BTreeSet::new(),
         }
     }
@@ -71,7 +74,7 @@ impl<'a> UndoneMoney<'a> {
     async fn has_payments(&mut self) -> Result<bool> {
         if self.has_payments.is_none() {
             let mut has_any = false;
-            for collection in [ORDERS, NOTICES, REFUNDS] {
+            for collection in [ORDERS, NOTICES, REFUNDS, MERCHANTS, PUSH_APPS] {
                 has_any = has_any || self.records.has_any(collection, doc! {}).await?;
             }
             self.has_payments = Some(has_any);
@@ -108,29 +111,47 @@ impl<'a> UndoneMoney<'a> {
                 .push_str(", or exclude the documents of these payments with --filter and correct them by hand");
             refusal
         })?;
+        let held: BTreeSet<String> = findings.undone.union(&findings.unfinished).cloned().collect();
         if !self.is_preview {
-            self.hold(&findings, &self.deliveries).await?;
+            self.records.hold_for_undo(self.undo.operation, &findings, &self.deliveries).await?;
             self.mark_refunds(first_ms).await?;
             self.mark_removed_orders(&documents, first_ms).await?;
-            self.reversed.extend(documents);
+            let page = self.undone(documents, held.clone());
+            // The requests that store the record and write the page time out long before it is due.
+            let id = self.records.store_check(&page, now_ms() + CLOCK_MARGIN_MS).await?;
+            self.checks.push(id);
+            self.reversed.extend(page.documents);
         }
-        self.held.extend(findings.undone.into_iter().chain(findings.unfinished));
+        self.held.extend(held);
         Ok(())
     }
 
     /// Does the same for what was paid or refunded while the pages were written. Returns the notices that the part holds.
-    pub async fn finish(mut self) -> Result<Vec<String>> {
-        if !self.reversed.is_empty() {
-            // The trigger of an earlier notice may have run meanwhile too.
-            let wanted = (self.records.now_ms - TRIGGER_DELAY_MS_MAX, None);
-            let mut deliveries = self.records.settled_deliveries(self.collection, wanted, PAUSES_AFTER_MAX).await?;
-            deliveries.retain(|one| !self.held.contains(&one.id));
-            let findings = self.judge(&self.reversed, true, &deliveries).await?;
-            self.hold(&findings, &deliveries).await?;
-            self.records.mark_refunds(self.marked_after_ms).await?;
-            self.held.extend(findings.undone.into_iter().chain(findings.unfinished).chain(findings.partly.into_keys()));
+    ///
+    /// `has_ended` is false if a write has an unknown outcome. It may still be applied, so the stored checks remain.
+    pub async fn finish(mut self, has_ended: bool) -> Result<Vec<String>> {
+        if !self.checks.is_empty() {
+            let documents = std::mem::take(&mut self.reversed);
+            let pages = self.undone(documents, self.held.clone());
+            let held = self.records.hold_after(&pages, (self.records.now_ms, i64::MAX)).await?;
+            self.held.extend(held);
+            if has_ended {
+                self.records.remove_checks(self.checks).await?;
+            }
         }
         Ok(self.held.into_iter().collect())
+    }
+
+    fn undone(&self, documents: Vec<ReversedDocument>, held: BTreeSet<String>) -> Undone {
+        let resolutions = &self.undo.resolutions;
+        Undone {
+            collection: self.collection.to_owned(),
+            operation: self.undo.operation,
+            overwrites_except: resolutions.overwrites.then(|| resolutions.counters.clone()),
+            documents,
+            held,
+            marked_after_ms: self.marked_after_ms,
+        }
     }
 
     async fn judge(&self, documents: &[ReversedDocument], is_only: bool, deliveries: &[Delivery]) -> Result<Findings> {
@@ -143,15 +164,6 @@ impl<'a> UndoneMoney<'a> {
         let mut findings = Findings::default();
         self.records.judge(&Step::new(reach, documents), deliveries, &mut findings).await?;
         Ok(findings)
-    }
-
-    async fn hold(&self, findings: &Findings, deliveries: &[Delivery]) -> Result<()> {
-        let has_writes = |one: &&Delivery| one.trace.as_ref().is_some_and(|trace| !trace.writes.is_empty());
-        let reverted = deliveries.iter().filter(|one| findings.undone.contains(&one.id)).filter(has_writes);
-        let ids: Vec<String> = reverted.map(|one| one.id.clone()).collect();
-        let update = doc! { "$addToSet": { "undone_by": self.undo.operation.cast_signed() } };
-        self.records.change_notices(&ids, |ids| (ids, update.clone())).await?;
-        self.records.hold(findings).await
     }
 
     async fn mark_refunds(&mut self, first_ms: i64) -> Result<()> {

@@ -1,4 +1,4 @@
-//! The background job: starts the deliveries and lookups that are due, on the leader of each environment's group.
+//! The background job: starts the deliveries, lookups and checks of undos that are due, on the leader of each environment's group.
 //!
 //! All state is in the records, so the next leader, or the restarted job, continues where the last one stopped.
 
@@ -17,7 +17,8 @@ use yunbase_base::leadership::Lead;
 
 use super::undelivered::is_set;
 use crate::error::{Error, Result};
-use crate::records::{LOOKUPS, Lookup, NOTICES, Notice};
+use crate::going_back::check::UndoCheck;
+use crate::records::{LOOKUPS, Lookup, NOTICES, Notice, UNDO_CHECKS};
 use crate::{Context, Wechat};
 
 /// The longest delay before a due record is seen.
@@ -46,6 +47,7 @@ pub fn deliver_notices(
         tokio::select! {
             () = Scheduler::default().run::<Notice>(&wechat, &*lead) => {}
             () = Scheduler::default().run::<Lookup>(&wechat, &*lead) => {}
+            () = Scheduler::default().run::<UndoCheck>(&wechat, &*lead) => {}
             () = count_unverified => {}
             _ = stop.wait_for(|stopping| *stopping) => {}
         }
@@ -106,6 +108,24 @@ impl Task for Lookup {
 
     fn run<'a>(&'a self, wechat: &'a Wechat, env: &'a str) -> BoxFuture<'a, Result<()>> {
         Box::pin(wechat.look_up(env, self))
+    }
+}
+
+impl Task for UndoCheck {
+    const COLLECTION: &'static str = UNDO_CHECKS;
+    const PER_ENV_MAX: usize = 1;
+    const PER_NODE_MAX: usize = 4;
+
+    fn id(&self) -> &str {
+        &self.id
+    }
+
+    fn due_ms(&self) -> i64 {
+        self.due_ms
+    }
+
+    fn run<'a>(&'a self, wechat: &'a Wechat, env: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(wechat.finish_undo(env, self))
     }
 }
 

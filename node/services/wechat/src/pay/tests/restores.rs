@@ -2,9 +2,12 @@
 
 use bson::doc;
 use yunbase_base::state::notices::ALL_UNDONE;
+use yunbase_docdb_core::history::{self, ReversedChange, ReversedDocument};
 
 use super::holds::ACCEPT;
 use super::*;
+use crate::GoingBack;
+use crate::going_back::check::{UndoCheck, Undone};
 use crate::going_back::states::{Change, hold, void_attempts};
 
 const PAYMENT: &str = "payment/19/n1";
@@ -41,6 +44,36 @@ impl Shop {
         let notices = self.wechat.collection(&context(ENV), NOTICES);
         notices.get(id).await.unwrap().unwrap()
     }
+}
+
+#[tokio::test]
+async fn the_job_holds_a_payment_that_was_delivered_during_an_undo_that_never_ended() {
+    let shop = Shop::new().await;
+    let (now_ms, (store, scope)) = (shop.database.now_unix_ms(), shop.wechat.store(&context(ENV)));
+    let change = ReversedChange {
+        number: 1,
+        operation: 1,
+        origin: "function:paid".to_owned(),
+        at_ms: now_ms,
+        kind: history::Kind::Insert,
+        fields: vec![String::new()],
+    };
+    let documents = vec![ReversedDocument { changes: vec![change], ..ReversedDocument::default() }];
+    let page = Undone { collection: "orders".to_owned(), operation: u64::MAX, documents, ..Undone::default() };
+    let records = GoingBack { store, scope, map: shop.database.map(), now_ms };
+    records.store_check(&page, now_ms + 60_000).await.unwrap();
+
+    shop.respond(200, paid());
+    shop.notify().await;
+    shop.attempt(ACCEPT).await;
+    assert_eq!(shop.stored(PAYMENT).await.due_ms, None);
+    assert!(crate::backlog::holds_timers(shop.wechat.clone(), ENV.to_owned()).await);
+
+    shop.database.pass(60_000);
+    let check = shop.wechat.earliest::<UndoCheck>(ENV).await.unwrap().remove(0);
+    shop.wechat.finish_undo(ENV, &check).await.unwrap();
+    assert_eq!(shop.stored(PAYMENT).await.due_ms, Some(ABANDONED_MS));
+    assert!(shop.wechat.earliest::<UndoCheck>(ENV).await.unwrap().is_empty());
 }
 
 #[tokio::test]
