@@ -1,5 +1,7 @@
 //! A fake database with just enough semantics to test the SDK and the command line.
 
+#![allow(clippy::result_large_err, reason = "the failure of the protocol")]
+
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, HashMap};
 

@@ -38,7 +38,6 @@ pub(super) struct Notice {
     #[serde(rename = "_id")]
     pub(super) id: String,
     pub(super) out_trade_no: String,
-    out_refund_no: String,
     pub(super) received_at_ms: i64,
     due_ms: Option<i64>,
     finished_at: Option<DateTime>,
