@@ -270,7 +270,7 @@ export interface BackupState {
   env: string;
   /** The last restorable moment, in milliseconds since 1970; 0 if there is none yet. It is updated every 10 seconds. */
   untilMs: number;
-  /** Why the last attempt failed; empty if it succeeded. While the schedule is paused, it has the fixed value `the schedule is paused`. */
+  /** Why the last attempt failed; empty if it succeeded. While the schedule is paused, it says so. */
   error: string;
 }
 
@@ -527,8 +527,16 @@ export interface ChunksStatus {
   auditedFiles: number;
   /** Chunks with no replica, as of the last scan. */
   lostChunks: number;
-  /** Disk problems, one sentence each. A node below its reserve has the fixed entry `data_dir: the disk is full`. */
+  /** Disk problems, one sentence each. */
   problems: string[];
+}
+
+export interface ClusterCondition {
+  /** `healthy`, `repairing`, `degraded`, `damaged`, `electing` or `unavailable`. */
+  state: string;
+  faults: NodeFault[];
+  /** The nodes whose data disk is below its reserve. */
+  fullNodes: number[];
 }
 
 export interface ClusterEvent {
@@ -906,11 +914,10 @@ export interface DeployFunctionsRequest {
 
 export interface DeployFunctionsResponse {
   functions: FunctionInfo[];
-  /**
-   * Nodes where the functions are not ready yet, and other warnings, one sentence each. If every call would fail, one
-   * begins with the fixed words `no node can run functions`.
-   */
+  /** Nodes where the functions are not ready yet, and other warnings, one sentence each. */
   warnings: string[];
+  /** Whether no node can run functions, so that every call would fail. Nodes of 0.6.0 omit it. */
+  noNodeRuns?: boolean | undefined;
 }
 
 export interface DeploySiteRequest {
@@ -1369,6 +1376,8 @@ export interface Failure {
   retry: Retry;
   /** HTTP address of a node that can serve the request, if known. */
   hint: string;
+  /** The kind of the failure as JSON, if it has one. Kinds are internal, and may change in any release. */
+  kind?: string | undefined;
   cause?: ErrorCause | undefined;
 }
 
@@ -1792,6 +1801,8 @@ export interface GetBackupScheduleResponse {
   /** Absent if there is none. */
   schedule?: BackupSchedule | undefined;
   states: BackupState[];
+  /** Whether the schedule is paused. Absent without a schedule, and from nodes of 0.6.0. */
+  paused?: boolean | undefined;
 }
 
 export type GetBalanceRequest = Record<string, never>;
@@ -2524,6 +2535,12 @@ export interface NextDrill {
   atMs: number;
 }
 
+export interface NodeFault {
+  node: number;
+  /** `disk`, `peers`, `clock`, `runtime` or `network`. */
+  fault: string;
+}
+
 export interface NodeJobs {
   node: number;
   /** Sorted by name. */
@@ -2745,6 +2762,8 @@ export interface PayNotice {
   nextAttemptAtMs: number;
   /** Why the last delivery was not accepted. */
   lastError: string;
+  /** Whether a restore has gone back to a moment before its order, so that the app may have lost it. Nodes of 0.6.0 omit it. */
+  laterOrder?: boolean | undefined;
 }
 
 export interface PayOrder {
@@ -2891,6 +2910,8 @@ export interface PurgeFilesResponse {
   bytes: number;
   /** Nodes that did not respond. No space is freed early until they do. */
   unreachableNodes: number[];
+  /** The space is freed when the continuous backup has caught up, or after 90 seconds on a node that is short of space. */
+  waitsForBackup: boolean;
 }
 
 export interface PushApp {
@@ -3855,6 +3876,8 @@ export interface SetUserAddressRequest {
   address?: string | undefined;
   /** Takes the address away instead. */
   remove?: boolean | undefined;
+  /** Unlinks a WeChat account even if documents or files keep its openid or unionid. Its next user gets them. */
+  leaveData?: boolean | undefined;
 }
 
 export interface SetUserDisabledRequest {
@@ -4103,13 +4126,12 @@ export interface StatusResponse {
   clusterId: string;
   /** Whether every group has a leader and a quorum of reachable voters. */
   healthy: boolean;
-  /**
-   * A one-sentence summary of the cluster's health. Programs may rely on two parts of it. It begins with `healthy`, `repairing`,
-   * `degraded`, `damaged`, `electing` or `unavailable`, and a colon. It names each fault of a node as `node N is unfit (FAULT)`.
-   */
+  /** A one-sentence summary of the cluster's health. Programs read `condition`. */
   sentence: string;
   nodes: NodeStatus[];
   groups: GroupStatus[];
+  /** Nodes of 0.6.0 omit it. */
+  condition?: ClusterCondition | undefined;
 }
 
 export interface StorageParametersRequest {
@@ -4339,7 +4361,7 @@ export interface TryRulesResponse {
 export interface UndoConflict {
   /** `{"_id": ...}` */
   document?: BsonDocument | undefined;
-  /** `changed`, `removed` or `recreated` by another write; `duplicate` in a unique index; `refused` by the schema or a limit; `too_many` changes; a `negative` counter, or one that an operator or a key may have `corrected`; `erased` values; a field `enclosed` in an object that was written whole. */
+  /** `changed`, `removed` or `recreated` by another write; `duplicate` in a unique index; `refused` by the schema or a limit; `too_many` changes; a `negative` counter, or one that an operator or a key may have `corrected`; `erased` values; a field `enclosed` in an object that was written whole; the id of an `unlinked` WeChat account. */
   reason: string;
   /** The first field in conflict, if known. */
   field: string;

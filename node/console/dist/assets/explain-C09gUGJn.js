@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-hGbd9sf0.js";
