@@ -183,7 +183,8 @@ impl Auth {
                 recipient = to.to_string(),
                 env = scope.env.as_str(),
                 verification_code = code.as_str(),
-                "no sender delivers this verification code"
+                "verification code for {to} in {}: {code}",
+                scope.env
             ),
         }
         Ok(Sent { id, is_user: owner.is_some(), expires_in_s: LIFE_MS / 1000 })

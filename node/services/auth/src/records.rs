@@ -4,6 +4,7 @@
 //! hashes. Secrets whose value is needed (signing keys, appid secrets) are stored in plain text, as secret keys are.
 
 use serde::{Deserialize, Serialize};
+use yunbase_base::cluster::records::PublishedKey;
 
 /// Users: [`UserRecord`].
 pub const USERS: &str = "_sys.users";
@@ -182,6 +183,14 @@ pub struct SigningKeyRecord {
     pub public_key: Vec<u8>,
     /// When it begins to sign.
     pub active_from_ms: i64,
+}
+
+impl SigningKeyRecord {
+    /// What the cluster map has of it.
+    pub fn public_half(&self) -> PublishedKey {
+        let (kid, public_key) = (self.kid.clone(), self.public_key.clone());
+        PublishedKey { kid, number: self.number, public_key, active_from_ms: self.active_from_ms }
+    }
 }
 
 /// The public half of a custom login key.

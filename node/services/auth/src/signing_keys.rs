@@ -106,13 +106,7 @@ impl Auth {
     }
 
     async fn publish_key(&self, scope: &Scope, record: &SigningKeyRecord) -> AuthResult<()> {
-        let key = PublishedKey {
-            kid: record.kid.clone(),
-            number: record.number,
-            public_key: record.public_key.clone(),
-            active_from_ms: record.active_from_ms,
-        };
-        let key = bson::serialize_to_document(&key).map_err(AuthError::internal)?;
+        let key = bson::serialize_to_document(&record.public_half()).map_err(AuthError::internal)?;
         self.publish(
             scope,
             doc! { "$push": { "signing_keys": key } },

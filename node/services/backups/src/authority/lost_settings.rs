@@ -4,7 +4,7 @@ use bson::{Document, doc};
 use serde::Deserialize;
 use yunbase_auth::new_signing_key;
 use yunbase_auth::records::{KEYS, SigningKeyRecord};
-use yunbase_base::call::{Failure, Retry};
+use yunbase_base::call::{Failure, Retry, malformed};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::records::ENVIRONMENTS;
 use yunbase_base::error_code::ErrorCode;
@@ -99,10 +99,11 @@ impl Reconciliation<'_> {
         if !store.insert(&present, KEYS, &key).await? {
             return Err(overtaken());
         }
-        let older = doc! { "number": { "$lt": number } };
-        let update = (raw(&doc! { "_id": env })?, raw(&doc! { "$pull": { "signing_keys": older.clone() } })?);
+        // Without a published key, nodes would accept the tokens that the restored sessions know.
+        let published = bson::serialize_to_document(&key.public_half()).map_err(malformed)?;
+        let update = (raw(&doc! { "_id": env })?, raw(&doc! { "$set": { "signing_keys": [published] } })?);
         store.change(&scope(CLUSTER), ENVIRONMENTS, update, false).await?;
         self.cluster.catch_up().await;
-        store.remove_all(&present, KEYS, older).await
+        store.remove_all(&present, KEYS, doc! { "number": { "$lt": number } }).await
     }
 }
