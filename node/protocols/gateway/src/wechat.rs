@@ -23,8 +23,6 @@ use crate::params::{Params, wrong};
 
 const OPEN_API: &str = "wx.openApi";
 const PAY: &str = "wx.wxPayApi";
-/// The source in the key of work that a worker cannot attribute to a call.
-const UNKNOWN_SOURCE: &str = "wx_unknown";
 /// Names the members of a function's event that are cloud IDs, as a percent-encoded JSON array.
 const CLOUD_IDS: &str = "x-yunbase-cloud-ids";
 
@@ -54,8 +52,7 @@ pub(super) async fn dispatch(
     let context = context(call, grant.as_ref());
     let (wechat, request) = (wechat(parts)?, form.bytes(REQUEST_DATA));
     let outcome = if params.action()? == PAY {
-        let function_call = function_call(state, &call.caller);
-        wechat.pay_action(&context, function_call, &name, form.bytes(API_OPTIONS), request)
+        wechat.pay_action(&context, function_key(state, &call.caller), &name, form.bytes(API_OPTIONS), request)
     } else {
         let permitted = grant.as_ref().map(|grant| &grant.openapi[..]);
         wechat.open_api_action(&context, &name, permitted, request)
@@ -111,15 +108,12 @@ fn grant_of(state: &GatewayState, caller: &Caller) -> Option<Grant> {
     }
 }
 
-/// Identifies the function call that `caller` stands for by its whole key, because a client may choose the request id in it.
-/// The key of an HTTP function serves many requests, and so may a key of unknown origin.
-fn function_call<'a>(state: &GatewayState, caller: &'a Caller) -> Option<&'a str> {
+/// The id of the caller's key, if that is a function's. It identifies a call better than the request id, which a client may choose.
+fn function_key<'a>(state: &GatewayState, caller: &'a Caller) -> Option<&'a str> {
     let Caller::Administrator { key_id } = caller else {
         return None;
     };
-    let keys = &state.functions.as_ref()?.keys;
-    keys.call_of(key_id)?;
-    (keys.grant_of(key_id)?.source != UNKNOWN_SOURCE).then_some(&**key_id)
+    grant_of(state, caller).map(|_| &**key_id)
 }
 
 fn context(call: &CallContext<'_>, grant: Option<&Grant>) -> Context {

@@ -178,8 +178,8 @@ impl Wechat {
         Box::pin(self.open_api(context, name, permitted, request))
     }
 
-    /// The action `wx.wxPayApi`: takes JSON, and returns JSON or the file of a bill. `call` identifies the function call
-    /// that makes the request.
+    /// The action `wx.wxPayApi`: takes JSON, and returns JSON or the file of a bill. `call` is the id of the key of the
+    /// function that makes the request.
     pub fn pay_action<'a>(
         &'a self,
         context: &'a Context,

@@ -113,7 +113,8 @@ test('nor is that of a call without a key, of its nested call, or of an HTTP fun
   const served = (outRefundNo, refundFee, more) => site.attempt(['fn', 'invoke', 'server', '-d', JSON.stringify({ request: request(outRefundNo, refundFee), ...more })]);
   for (const [name, fen, isNested] of [['served', 300, false], ['relayed', 400, true]]) {
     const earlier = sent();
-    assert.notEqual((await served(`${name}-1`, fen, { isNested, fails: true })).status, 0);
+    const failed = await served(`${name}-1`, fen, { isNested, fails: true });
+    assert.deepEqual([failed.status !== 0, sent()], [true, earlier + 1], failed.stderr);
     assert.match((await served(`${name}-2`, fen, { isNested })).stdout, new RegExp(`${name}-1. of ${fen} fen .* was made.*HTTP function.*; query the`));
     assert.equal(sent(), earlier + 1);
     await cloudPay('queryRefund', { outRefundNo: `${name}-1` });

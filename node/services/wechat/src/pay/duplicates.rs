@@ -58,6 +58,13 @@ pub(super) struct Tap {
     receipt: Option<Arc<Receipt>>,
 }
 
+impl Tap {
+    /// Whether its key may serve several requests, as that of an HTTP function does.
+    pub(super) fn may_be_many_calls(&self) -> bool {
+        self.receipt.is_none()
+    }
+}
+
 impl Wechat {
     /// The call that has the key `key_id`.
     pub(super) fn tap_of(&self, key_id: &str) -> Option<Tap> {
@@ -81,7 +88,7 @@ impl Wechat {
         tap: &Tap,
     ) -> Result<Option<Unanswered>> {
         // The key of a server is as old as its process. Its refunds keep each other out by their `run`.
-        if tap.receipt.is_none() {
+        if tap.may_be_many_calls() {
             return Ok(None);
         }
         let filter = doc! {

@@ -14,6 +14,7 @@ use super::Outcome;
 use super::arguments::Arguments;
 use super::batches::BatchKey;
 use super::client::Client;
+use super::duplicates::Tap;
 use super::results::{self, Refusal};
 use crate::error::Error;
 use crate::records::{Kind, OrderKey, REFUNDS, RefundNumbers};
@@ -58,6 +59,8 @@ impl Wechat {
             None => None,
         };
         let order = arguments.name(arguments.order_key()?)?;
+        let tap = call.and_then(|key_id| self.tap_of(key_id));
+        let call = call.filter(|_| !tap.as_ref().is_some_and(Tap::may_be_many_calls));
         let batch = call.map_or_else(Arc::default, |call| {
             let (call, fen) = (call.to_owned(), key.fen);
             let now_ms = self.clock.now_unix_ms();
@@ -69,7 +72,6 @@ impl Wechat {
         }
         // A request that cannot be sent must not be recorded as one with an unknown outcome.
         self.check_outside_call(context, "WeChat Pay")?;
-        let tap = call.and_then(|key_id| self.tap_of(key_id));
         let known = self.unanswered_like(context, client, &key, arguments, tap.as_ref()).await?;
         if let Some(earlier) = Box::pin(self.find_possibly_made(client, &known)).await {
             return Ok(Err(blocker.insert(earlier).refusal(&key)));
