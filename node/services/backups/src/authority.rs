@@ -434,6 +434,9 @@ impl Reconciliation<'_> {
     }
 }
 
+/// Passes the unionid that a restored user has lost since to the step that moves the documents, which removes this field.
+const LOST_UNIONID: &str = "lost_unionid";
+
 fn is_disabled(user: &Document) -> bool {
     user.get_bool("disabled").unwrap_or(false)
 }
@@ -453,6 +456,9 @@ fn with_credentials(mut user: Document, present: &Document) -> Document {
     }
     if present.contains_key("former_openid") {
         fields.push("former_openid");
+    }
+    if let Some(lost) = user.get("unionid").filter(|unionid| present.get("unionid") != Some(*unionid)).cloned() {
+        user.insert(LOST_UNIONID, lost);
     }
     for field in fields {
         match present.get(field) {

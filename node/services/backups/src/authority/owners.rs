@@ -199,9 +199,11 @@ impl Reconciliation<'_> {
                 (None, Some(_)) => Fate::Unlinked,
                 (None, None) => Fate::Unknown,
             };
+            let passed = record.remove(super::LOST_UNIONID);
             let is_lost = |unionid: &&str| existing.is_none_or(|user| text(user, "unionid") != *unionid);
-            let lost_unionid = record.get_str("unionid").ok().filter(is_lost).map(str::to_owned);
-            let account = Account { record, fate, lost_unionid, is_changed: is_unlinked };
+            let unionid = passed.as_ref().or(record.get("unionid")).and_then(Bson::as_str);
+            let lost_unionid = unionid.filter(is_lost).map(str::to_owned);
+            let account = Account { record, fate, lost_unionid, is_changed: is_unlinked || passed.is_some() };
             accounts.insert(uid, account);
         }
         Ok(accounts)
