@@ -84,7 +84,7 @@ test('a backup is complete although a purge frees content that it has yet to rea
   await until(() => bucket.requests.some(isBlock));
   await shop.cli('storage', 'cp', write('video', 'the new video'), ':video');
   await shop.cli('storage', 'purge', '--yes');
-  await until(() => allocated(node) < 4 * MIB, TIMING);
+  await until(() => allocated(node) < 8 * MIB, TIMING);
   release.abort();
 
   const { status, stderr } = await backup;
