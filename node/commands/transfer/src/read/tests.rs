@@ -131,6 +131,20 @@ fn short_text_that_would_be_misread_needs_its_encoding() {
     }
 }
 
+/// The detector takes these for EUC-JP. With the hint `cn`, it would take Japanese, Korean and Latin text for GBK too.
+#[test]
+fn short_gbk_that_is_not_detected_is_refused_with_the_remedy() {
+    for (text, column) in
+        [("名称,价格\n龙井茶,12\n茶杯,5\n", "名称"), ("商品名称,价格,库存\n龙井茶,12,3\n茶杯,5,4\n", "商品名称")]
+    {
+        let bytes = GB18030.encode(text).0.into_owned();
+        assert_refused(&bytes, "", "invalid_bytes", "cannot always be detected, so name it, as in --encoding gbk");
+        let documents = import(&bytes, "--encoding gbk").documents();
+        let names: Vec<&str> = documents.iter().map(|document| document.get_str(column).unwrap()).collect();
+        assert_eq!(names, ["龙井茶", "茶杯"]);
+    }
+}
+
 #[test]
 fn korean_is_never_read_as_chinese() {
     for word in ["서울", "부산", "김민수", "사과", "커피", "배", "고기", "대구", "감자", "우유"] {

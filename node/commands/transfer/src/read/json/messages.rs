@@ -122,7 +122,7 @@ pub(super) fn not_json(error: &dyn Display) -> Message {
 pub(super) fn invalid_text() -> Message {
     Message::new(
         "invalid_text",
-        "has invalid bytes; the file is damaged or has another encoding, which --encoding can name, such as gb18030 or big5",
+        "has invalid bytes; the encoding of short text cannot always be detected, so name it, as in --encoding gbk or --encoding big5; if the encoding is right, correct the row",
     )
 }
 

@@ -22,7 +22,7 @@ fn separator_name(separator: u8) -> String {
 pub(super) fn invalid_bytes(line: u64, encoding: &str) -> Message {
     message!(
         "invalid_bytes",
-        "line {line} has bytes that are not valid {encoding}; the file is damaged or has another encoding, which --encoding can name, such as gb18030 or big5",
+        "line {line} has bytes that are not valid {encoding}; the encoding of short text cannot always be detected, so name it, as in --encoding gbk or --encoding big5; if the encoding is right, correct that line",
         line,
         encoding
     )
