@@ -1,9 +1,10 @@
 //! A connection to one node that signs each gRPC request, and the methods that the commands call through it.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use tonic::transport::Channel;
-use tonic::{Request, Status};
+use tonic::{Code, Request, Status};
+use yunbase_base::call::RESOURCE_INSUFFICIENT;
 use yunbase_client::auth::{Credentials, nonce};
 use yunbase_client::proto;
 use yunbase_client::proto::audit_client::AuditClient;
@@ -11,6 +12,7 @@ use yunbase_client::proto::auth_client::AuthClient;
 use yunbase_client::proto::cluster_client::ClusterClient;
 use yunbase_client::proto::operators_client::OperatorsClient;
 use yunbase_client::proto::wechat_client::WechatClient;
+use yunbase_client::status::error_details;
 use yunbase_server_proto::bulk_client::BulkClient;
 use yunbase_server_proto::code_senders_client::CodeSendersClient;
 use yunbase_server_proto::forms_client::FormsClient;
@@ -30,6 +32,9 @@ use crate::exit::Exit;
 use crate::failure::CliError;
 use crate::management::Management;
 use crate::target::Target;
+
+/// The pause before a request is sent to the next node.
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 /// A channel, and the credentials for its requests.
 pub(crate) struct Connection {
@@ -54,6 +59,25 @@ impl Connection {
             )
         })?;
         Self::to(target.endpoints(), target.deadline(), Some(credentials)).await
+    }
+
+    /// Sends a request that is safe to repeat. Like the SDK, it tries the nodes in turn until the deadline if a connection breaks
+    /// or a node advises a retry. The outer error means that no node accepts a connection.
+    pub(crate) async fn with_failover<R: Clone, T, F: Future<Output = Result<T, Status>>>(
+        target: &Environment,
+        request: R,
+        send: impl Fn(Self, R) -> F,
+    ) -> Result<Result<T, Status>, CliError> {
+        let (mut target, started) = (target.clone(), Instant::now());
+        loop {
+            let connection = Self::of_environment(&target).await?;
+            match Box::pin(send(connection, request.clone())).await {
+                Err(status) if is_transient(&status) && started.elapsed() + RETRY_PAUSE < target.deadline() => {}
+                outcome => return Ok(outcome),
+            }
+            target.cluster.endpoints.rotate_left(1);
+            tokio::time::sleep(RETRY_PAUSE).await;
+        }
     }
 
     /// Connects to the first of `endpoints` that answers.
@@ -82,6 +106,15 @@ impl Connection {
             request.metadata_mut().insert("authorization", value);
         }
         Ok(request)
+    }
+}
+
+/// Whether another attempt may succeed without the user's help.
+fn is_transient(status: &Status) -> bool {
+    match error_details(status) {
+        Some(details) => details.retry != proto::Retry::Never && details.code != RESOURCE_INSUFFICIENT,
+        // The transport reports a broken connection with any of these codes.
+        None => matches!(status.code(), Code::Unavailable | Code::Cancelled | Code::Unknown | Code::Internal),
     }
 }
 
@@ -273,4 +306,30 @@ calls! {
     Connection, pub(crate), Status, "PersonalData", PersonalDataClient, yunbase_server_proto;
     export_user("ExportUser"): ExportUserRequest => ExportUserResponse;
     erase_user("EraseUser"): EraseUserRequest => EraseUserResponse;
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use yunbase_client::testing::fake::Fake;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_broken_connection_fails_over_and_a_refusal_does_not() {
+        let fake = Fake::start(2).await;
+        let target = Environment::of_fake(&fake);
+        for (code, expected) in [(Code::Unknown, Ok(1)), (Code::PermissionDenied, Err(Code::PermissionDenied))] {
+            let attempts = AtomicUsize::new(0);
+            let send = |_: Connection, (): ()| {
+                std::future::ready(match attempts.fetch_add(1, Ordering::Relaxed) {
+                    0 => Err(Status::new(code, "the first attempt fails")),
+                    failures => Ok(failures),
+                })
+            };
+            let outcome = Connection::with_failover(&target, (), send).await.unwrap();
+            assert_eq!(outcome.map_err(|status| status.code()), expected);
+        }
+    }
 }

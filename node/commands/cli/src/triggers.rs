@@ -51,7 +51,8 @@ pub(crate) async fn check(
         updates,
         triggers: choice.map(Triggers::name).unwrap_or_default().to_owned(),
     };
-    match Connection::of_environment(target).await?.check_triggers(request).await {
+    let send = |mut node: Connection, request| async move { node.check_triggers(request).await };
+    match Connection::with_failover(target, request, send).await? {
         Ok(response) => Ok(response.triggers),
         // During an upgrade, a node may not have the method yet. It runs triggers, whatever the choice.
         Err(status) if status.code() == Code::Unimplemented && choice != Some(Triggers::Skip) => Ok(Vec::new()),

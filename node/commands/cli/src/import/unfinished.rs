@@ -61,7 +61,9 @@ impl Unrecorded {
         let (collection, key) = (self.collection.clone(), key.finish(&self.findings));
         let request =
             BeginImportRequest { env: self.target.env.clone(), collection: collection.clone(), key: key.clone() };
-        match Connection::of_environment(&self.target).await?.begin_import(request).await {
+        // A repeated request finds the record of the first, and returns the same seed.
+        let send = |mut node: Connection, request| async move { node.begin_import(request).await };
+        match Connection::with_failover(&self.target, request, send).await? {
             Ok(response) => Ok(Some(Unfinished { collection, key, id_seed: response.id_seed, is_stream })),
             Err(status) if status.code() == Code::Unimplemented => Ok(None),
             Err(status) => Err(status.into()),
@@ -79,7 +81,8 @@ impl Unfinished {
     pub(super) async fn finish(self, target: &Environment) -> Result<(), CliError> {
         let Self { collection, key, id_seed, .. } = self;
         let request = FinishImportRequest { env: target.env.clone(), collection, key, id_seed };
-        Connection::of_environment(target).await?.finish_import(request).await?;
+        let send = |mut node: Connection, request| async move { node.finish_import(request).await };
+        Connection::with_failover(target, request, send).await??;
         Ok(())
     }
 }
