@@ -11,6 +11,7 @@ mod overlap;
 mod ready;
 mod rollback;
 mod source;
+mod twins;
 mod warm_up;
 
 use std::collections::BTreeMap;
@@ -430,7 +431,7 @@ impl Deployer {
         match &before.function {
             Some(kept) => {
                 commit.expect_id(FUNCTIONS, name, kept);
-                self.retire(scope, &kept.record, commit).await?;
+                self.retire(scope, &kept.record, before, commit).await?;
             }
             None => commit.expect_none(FUNCTIONS, name),
         }

@@ -21,7 +21,7 @@ const HANDOVER_LEVEL: u32 = 6;
 /// The records at which moved triggers continue, by their new ids.
 pub(super) type Moved = BTreeMap<String, ChangeRecord>;
 
-fn is_same(one: &ChangeTrigger, other: &ChangeTrigger) -> bool {
+pub(super) fn is_same(one: &ChangeTrigger, other: &ChangeTrigger) -> bool {
     one.name == other.name && one.collection == other.collection
 }
 

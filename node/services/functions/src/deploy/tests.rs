@@ -355,3 +355,61 @@ async fn a_moved_timer_gets_only_the_times_that_the_former_function_has_not_clai
         assert_eq!(stored, [(format!("charge/{new_name}"), expected_ms, None)]);
     }
 }
+
+#[tokio::test]
+async fn a_rollback_does_not_bring_back_a_trigger_that_has_moved() {
+    for is_timer in [true, false] {
+        let (kit, scope) = (Kit::new().await, scope());
+        let without = kit.deploy("pay", false).await.version.config;
+        kit.deploy_source("charge", "exports.main = () => 1").await;
+        let mut with = without.clone();
+        if is_timer {
+            with.timers.push(crate::record::Timer {
+                name: "sweep".to_owned(),
+                cron: "0 0 9 * * * *".to_owned(),
+                time_zone: timers::DEFAULT_ZONE.to_owned(),
+                missed: crate::record::Missed::Once,
+                message: String::new(),
+            });
+        } else {
+            with.changes.push(crate::record::ChangeTrigger {
+                name: "ordered".to_owned(),
+                collection: "orders".to_owned(),
+                kinds: vec!["insert".to_owned()],
+                filter: String::new(),
+                retries: 1,
+                states_default_retries: false,
+            });
+        }
+        let deploy = async |functions: &[(&str, &VersionConfig)]| {
+            let deployments = functions.iter().map(|&(name, config)| Deployment {
+                name: name.to_owned(),
+                code: Code::Live,
+                config: config.clone(),
+                variables: BTreeMap::new(),
+                replaces_variables: true,
+                base: 0,
+                force: true,
+            });
+            kit.deployer.deploy(&scope, deployments.collect(), "tester", false).await.unwrap();
+        };
+        deploy(&[(NAME, &with)]).await;
+        if is_timer {
+            deploy(&[(NAME, &without), ("charge", &with)]).await;
+        } else {
+            // A handover in one deploy needs a feature level that the kit lacks.
+            deploy(&[(NAME, &without)]).await;
+            deploy(&[("charge", &with)]).await;
+        }
+        let refusal = kit.deployer.plan_rollback(&scope, NAME, 0, false).await.unwrap_err();
+        assert_eq!(refusal.code, ErrorCode::InvalidParam);
+        assert_eq!(kit.roll_back(0).await, None);
+        kit.deployer.rollback(&scope, "charge", 0).await.unwrap();
+        assert_eq!(kit.roll_back(0).await, Some(2));
+
+        // Triggers that have run side by side may do so again.
+        deploy(&[("charge", &with)]).await;
+        deploy(&[(NAME, &without)]).await;
+        assert_eq!(kit.roll_back(0).await, Some(2));
+    }
+}
