@@ -12,6 +12,7 @@
 
 pub(crate) mod check;
 mod deliveries;
+mod exclusion;
 mod level5;
 mod restore;
 pub(crate) mod states;
@@ -176,8 +177,9 @@ impl GoingBack {
         Ok(true)
     }
 
-    /// Refuses `action`, such as "the undo", if an accepted notice would be neither kept nor undone.
-    fn refuse(&self, action: &str, findings: &Findings) -> Result<()> {
+    /// Refuses `action`, such as "the undo", if an accepted notice would be neither kept nor undone. A `remedy` comes before
+    /// those that every refusal has.
+    fn refuse(&self, action: &str, findings: &Findings, remedy: Option<&str>) -> Result<()> {
         let Some(obstacle) = findings.partly.values().min() else {
             return Ok(());
         };
@@ -188,13 +190,14 @@ impl GoingBack {
             ids.truncate(IDS_SHOWN);
             ids.push("…");
         }
-        Err(self.refusal(action, &format!("payment notices ({count}: {})", ids.join(", ")), *obstacle))
+        Err(self.refusal(action, &format!("payment notices ({count}: {})", ids.join(", ")), *obstacle, remedy))
     }
 
-    fn refusal(&self, action: &str, notices: &str, obstacle: Obstacle) -> Failure {
+    fn refusal(&self, action: &str, notices: &str, obstacle: Obstacle, remedy: Option<&str>) -> Failure {
+        let remedy = remedy.map(|remedy| format!("{remedy}, or ")).unwrap_or_default();
         let (env, problem) = (&self.scope.env, obstacle.problem());
         let message = format!(
-            "{action} is refused, because {notices} {problem}; restore the whole environment with `yunbase backup restore --env {env} --at TIME`, or restore a copy with `--as NEW` and take the documents from it"
+            "{action} is refused, because {notices} {problem}; {remedy}restore the whole environment with `yunbase backup restore --env {env} --at TIME`; a copy (`--as NEW`) lacks the writes of these and all other payments and refunds after its moment, so if you take documents from one, apply those writes again by hand"
         );
         Failure::new(ErrorCode::OperationFail, message, Retry::Never).with_kind(FailureKind::SplitsPayments)
     }

@@ -161,7 +161,7 @@ test('an undo counts the writes of nested calls and triggers', async () => {
   const pay = await book('nested-removed');
   await site.cli('db', 'delete', 'bookings', '{"_id": "nested-removed"}');
   await pay();
-  await site.refuses(await undoOf('bookings'), 6, /while their orders were changed or removed/);
+  await site.refuses(await undoOf('bookings'), 6, /while their orders were changed or removed.*--filter '\{"_id":\{"\$nin":\["nested-removed"\]\}\}'.*whole environment/);
   assert.deepEqual(await notices(), []);
 });
 

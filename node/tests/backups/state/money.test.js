@@ -18,7 +18,7 @@ test('the restore of one collection is refused if a callback has written to it a
   await notify(payment);
   await delivered();
   const refused = (collection, reason) => site.refuses(['backup', 'restore', '--at', at, '--collection', collection, '--yes'], 6, reason);
-  for (const collection of ['orders', 'wallets']) await refused(collection, /payment notices \(1: \S+credit\) would lose only a part.*whole environment.*a copy/);
+  for (const collection of ['orders', 'wallets']) await refused(collection, /payment notices \(1: \S+credit\) would lose only a part.*whole environment.*a copy.*apply those writes again/);
   assert.doesNotMatch(await restore(at, '--collection', 'goods'), /notices/);
   assert.deepEqual([await notices(), await wallet()], [[], FEN]);
   // Its history now begins after the payment.

@@ -345,13 +345,13 @@ impl Restore {
         let is_in_place = !self.plan.creates_environment && self.chain.env == *target;
         if let Some(first) = expired.first().filter(|_| is_in_place) {
             return Err(Error::Unsafe(format!(
-                "the restore is refused, because it would lose payments or refunds whose notices have expired after seven days ({}, such as `{first}`); restore a copy with `--as NEW`, and take the documents from it, or enter the payments from the merchant's bill before it replaces `{target}`",
+                "the restore is refused, because it would lose payments or refunds whose notices have expired after seven days ({}, such as `{first}`); restore a copy with `--as NEW`, which lacks the later payments and refunds, and enter them from the merchant's bill before you take documents from it or it replaces `{target}`",
                 expired.len()
             )));
         }
         if is_in_place && let Some(payments) = Box::pin(self.unrecorded_payments()).await? {
             return Err(Error::Unsafe(format!(
-                "the restore is refused, because it could lose {payments}; restore a copy with `--as NEW`, and take the documents from it, or enter the payments from the merchant's bill before it replaces `{target}`"
+                "the restore is refused, because it could lose {payments}; restore a copy with `--as NEW`, which lacks the later payments and refunds, and enter them from the merchant's bill before you take documents from it or it replaces `{target}`"
             )));
         }
         let text =

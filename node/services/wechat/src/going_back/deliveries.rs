@@ -205,7 +205,7 @@ impl GoingBack {
             found.extend(page.records.into_iter().map(Delivery::from));
             if found.len() > DELIVERIES_MAX {
                 let notices = format!("more than {DELIVERIES_MAX} payment notices");
-                return Err(self.refusal("going back so far", &notices, Obstacle::Unknown));
+                return Err(self.refusal("going back so far", &notices, Obstacle::Unknown, None));
             }
             if page.next.is_empty() {
                 return Ok(found);

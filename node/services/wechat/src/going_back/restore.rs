@@ -23,13 +23,13 @@ impl GoingBack {
     pub async fn check_restore(&self, collection: &str, at_ms: i64) -> Result<Vec<String>> {
         let action = format!("the restore of collection `{collection}`");
         let findings = self.judge_restore(collection, at_ms).await?;
-        self.refuse(&action, &findings)?;
+        self.refuse(&action, &findings, None)?;
         let expired_ms = self.now_ms - FINISHED_NOTICE_LIFE.as_millis() as i64;
         if at_ms < expired_ms {
             // An order that was placed before the moment may have been paid, or its notice accepted, after it.
             let paid = doc! { "placed_at": { "$lt": DateTime::from_millis(expired_ms) }, "reported": "SUCCESS" };
             if self.has_any(ORDERS, paid).await? {
-                return Err(self.refusal(&action, "payment notices that have expired", Obstacle::Unknown));
+                return Err(self.refusal(&action, "payment notices that have expired", Obstacle::Unknown, None));
             }
         }
         Ok(findings.undone.into_iter().collect())

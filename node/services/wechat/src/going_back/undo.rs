@@ -14,7 +14,7 @@ use yunbase_docdb_core::history::{
 use super::check::Undone;
 use super::deliveries::Delivery;
 use super::verdict::{Findings, Reach, Step};
-use super::{CLOCK_MARGIN_MS, GoingBack, IDS_AT_ONCE, Result};
+use super::{CLOCK_MARGIN_MS, GoingBack, IDS_AT_ONCE, Result, exclusion};
 use crate::records::{MERCHANTS, NOTICES, ORDERS, Order, PUSH_APPS, REFUNDS};
 
 /// How long after the acceptance of a notice the writes of its triggers are looked for.
@@ -105,12 +105,6 @@ impl<'a> UndoneMoney<'a> {
             self.deliveries = self.records.settled_deliveries(self.collection, wanted, PAUSES_BEFORE_MAX).await?;
         }
         let findings = self.judge(&documents, is_only, &self.deliveries).await?;
-        self.records.refuse("the undo", &findings).map_err(|mut refusal| {
-            refusal
-                .message
-                .push_str(", or exclude the documents of these payments with --filter and correct them by hand");
-            refusal
-        })?;
         let held: BTreeSet<String> = findings.undone.union(&findings.unfinished).cloned().collect();
         if !self.is_preview {
             self.records.hold_for_undo(self.undo.operation, &findings, &self.deliveries).await?;
@@ -154,6 +148,7 @@ impl<'a> UndoneMoney<'a> {
         }
     }
 
+    /// Fails if the undo must be refused.
     async fn judge(&self, documents: &[ReversedDocument], is_only: bool, deliveries: &[Delivery]) -> Result<Findings> {
         let undo = self.undo;
         let reach = Reach {
@@ -162,7 +157,15 @@ impl<'a> UndoneMoney<'a> {
             overwrites_except: undo.resolutions.overwrites.then_some(&undo.resolutions.counters[..]),
         };
         let mut findings = Findings::default();
-        self.records.judge(&Step::new(reach, documents), deliveries, &mut findings).await?;
+        let step = Step::new(reach, documents);
+        self.records.judge(&step, deliveries, &mut findings).await?;
+        if !findings.partly.is_empty() {
+            let mut ids = BTreeSet::new();
+            for delivery in deliveries.iter().filter(|one| findings.partly.contains_key(&one.id)) {
+                ids.extend(step.affecting(delivery));
+            }
+            self.records.refuse("the undo", &findings, Some(&exclusion::advice(&ids, &undo.filter)))?;
+        }
         Ok(findings)
     }
 

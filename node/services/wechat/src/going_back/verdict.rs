@@ -163,6 +163,25 @@ impl<'a> Step<'a> {
         })
     }
 
+    /// The encoded ids of the documents through which the step affects `delivery`.
+    pub(super) fn affecting(&self, delivery: &Delivery) -> BTreeSet<&'a [u8]> {
+        let writes = delivery.trace.as_ref().map_or(&[][..], |trace| &trace.writes);
+        let mut ids = BTreeSet::new();
+        for write in writes.iter().filter(|write| !write.fields.is_empty()) {
+            if self.reversal_of(write).is_some() || self.is_overwritten(write) {
+                ids.extend(self.document_of(write).map(|document| &document.id[..]));
+            }
+        }
+        for read in &delivery.reads.list {
+            for &(id, document) in &self.documents {
+                if read.may_match(id, document) && self.has_misled(document, read, delivery.read_until_ms, writes) {
+                    ids.insert(&document.id[..]);
+                }
+            }
+        }
+        ids
+    }
+
     pub(super) fn verdict(&self, delivery: &Delivery) -> Verdict {
         if delivery.undone_by.iter().any(|undo| self.operations.contains(undo)) {
             return Verdict::Partly(Obstacle::Returns);
