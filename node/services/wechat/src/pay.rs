@@ -17,6 +17,7 @@ mod keys;
 mod lookups;
 mod merchants;
 pub(crate) mod notices;
+mod payers;
 mod refunds;
 pub(crate) mod refusals;
 mod reports;

@@ -99,6 +99,12 @@ pub(crate) struct Order {
     pub(crate) may_be_lost: bool,
 }
 
+impl Order {
+    pub(crate) fn ordered_at_ms(&self) -> i64 {
+        self.first_placed_ms.unwrap_or(self.placed_at.timestamp_millis())
+    }
+}
+
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Kind {
@@ -258,6 +264,9 @@ pub(crate) struct Notice {
     /// Set while a restore may have removed its order from the app. Read it with [`Self::has_later_order`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) later_order: Option<bool>,
+    /// The earliest known time of its order or message, which decides whose openid it has. Releases up to 0.6.0 did not store it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) ordered_at_ms: Option<i64>,
 }
 
 impl Notice {

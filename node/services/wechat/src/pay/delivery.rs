@@ -58,7 +58,8 @@ impl Wechat {
             true => self.late_route(&context(), notice).await?,
             false => Some(notice.function.clone()),
         };
-        let call = function.as_ref().map(|function| call_of(env, function, notice));
+        let event = Box::pin(self.present_event(&context(), notice)).await?;
+        let call = function.as_ref().map(|function| call_of(env, function, notice, event));
         let outcome = match &call {
             Some(call) => match self.functions.call(call.clone()).await {
                 Ok(answer) => Ok(serde_json::from_slice(&answer.result).unwrap_or_default()),
@@ -146,12 +147,12 @@ impl Wechat {
     }
 }
 
-fn call_of(env: &str, function: &str, notice: &Notice) -> FunctionCall {
+fn call_of(env: &str, function: &str, notice: &Notice, event: String) -> FunctionCall {
     FunctionCall {
         env: env.to_owned(),
         function: function.to_owned(),
         qualifier: None,
-        event: notice.event.clone().into(),
+        event: event.into(),
         source: Source::Call,
         caller: Caller::System,
         depth: 0,

@@ -115,12 +115,14 @@ impl Wechat {
     async fn notice(&self, context: &Context, report: &Report, order: &Order) -> Result<Notice> {
         let Report { key, resource, .. } = report;
         let (appid, mch_id) = (&order.appid, &key.mch_id);
-        let (event, out_refund_no) = match key.kind {
-            Kind::Payment => (results::payment_event(appid, mch_id, resource), String::new()),
+        let (event, out_refund_no, ordered_at_ms) = match key.kind {
+            Kind::Payment => {
+                (results::payment_event(appid, mch_id, resource), String::new(), Some(order.ordered_at_ms()))
+            }
             Kind::Refund => {
-                let payer = self.refunded_payer(context, report, appid).await?;
+                let (payer, ordered_at_ms) = self.refunded_payer(context, report, appid).await?;
                 let event = results::refund_event(appid, mch_id, resource, payer.as_deref());
-                (event, key.number.clone())
+                (event, key.number.clone(), ordered_at_ms)
             }
         };
         let (transaction_id, is_reported) = (resource["transaction_id"].as_str(), state(resource) == "REFUND");
@@ -154,11 +156,17 @@ impl Wechat {
             may_have_writes: false,
             traced_from_ms: self.traced_from_ms(),
             later_order: None,
+            ordered_at_ms,
         })
     }
 
-    /// WeChat Pay does not name the payer in a refund, and the record of the payment may have expired.
-    async fn refunded_payer(&self, context: &Context, refund: &Report, appid: &str) -> Result<Option<String>> {
+    /// The payer, and the time of the payment's order. WeChat Pay names neither in a refund, and the record of the payment may have expired.
+    async fn refunded_payer(
+        &self,
+        context: &Context,
+        refund: &Report,
+        appid: &str,
+    ) -> Result<(Option<String>, Option<i64>)> {
         let payment = OrderKey {
             kind: Kind::Payment,
             mch_id: refund.key.mch_id.clone(),
@@ -167,9 +175,12 @@ impl Wechat {
             fen: refund.resource["amount"]["total"].as_i64().unwrap_or_default(),
         };
         let order: Option<Order> = self.collection(context, ORDERS).get(&payment.id()).await?;
-        match order.and_then(|order| order.payer) {
-            None => Ok(self.query(context, &payment).await?.as_ref().and_then(payer)),
-            known => Ok(known),
+        let ordered_at_ms = order.as_ref().map(Order::ordered_at_ms);
+        if let Some(known) = order.and_then(|order| order.payer) {
+            return Ok((Some(known), ordered_at_ms));
         }
+        let transaction = self.query(context, &payment).await?.unwrap_or_default();
+        let paid_at = transaction["success_time"].as_str().and_then(|time| time.parse::<jiff::Timestamp>().ok());
+        Ok((payer(&transaction), ordered_at_ms.or(paid_at.map(jiff::Timestamp::as_millisecond))))
     }
 }

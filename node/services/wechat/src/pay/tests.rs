@@ -3,6 +3,7 @@
 mod duplicates;
 mod holds;
 mod lookups;
+mod payers;
 mod push;
 mod receivers;
 mod refusals;

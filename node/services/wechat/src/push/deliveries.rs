@@ -32,6 +32,14 @@ fn notice_id(appid: &str, message: &Message) -> String {
     format!("{PUSH_ID_PREFIX}{appid}/{}", &digest[..32])
 }
 
+/// When the event of `message` had happened at the latest. WeChat gives whole seconds, and may push a message hours later.
+fn earliest_ms(message: &Message, now_ms: i64) -> i64 {
+    let paid = message.get("WeChatPayInfo").and_then(|info| info.get("PaidTime"));
+    let times = [message.get("CreateTime"), paid].into_iter().flatten();
+    let seconds = times.filter_map(|time| time.as_i64().or_else(|| time.as_str()?.parse().ok()));
+    seconds.filter(|s| *s > 0).map(|s| s.saturating_mul(1000).saturating_add(999)).fold(now_ms, i64::min)
+}
+
 impl Wechat {
     /// Returns the function's result, or null if there is none in time. Fails if WeChat must repeat the message.
     pub(crate) async fn deliver_push(
@@ -81,6 +89,7 @@ impl Wechat {
             may_have_writes: false,
             traced_from_ms: self.traced_from_ms(),
             later_order: None,
+            ordered_at_ms: Some(earliest_ms(message, now_ms)),
         };
         let result = if !self.collection(context, NOTICES).insert(&notice).await? {
             self.stored_result(context, &notice).await?
