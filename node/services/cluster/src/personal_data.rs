@@ -5,16 +5,18 @@
 
 mod history;
 mod mentions;
+mod tenures;
 
 use bson::{Bson, Document, doc};
 use serde::{Deserialize, Serialize};
 use yunbase_base::call::{Failure, ReadLevel, is_system};
-use yunbase_base::state::{self, Subject, User};
+use yunbase_base::state::{self, Selector, Subject, User};
 use yunbase_base::system_store::{Scope, SystemStore, or_empty, raw, record, unexpected};
 use yunbase_docdb_core::manage::{self, Dropped, dropped_area};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 
 pub use self::mentions::Mention;
+use self::tenures::Tenures;
 
 /// Documents that one write changes. A document of the function log can have hundreds of kilobytes.
 const BATCH_DOCUMENTS: u64 = 50;
@@ -135,12 +137,14 @@ impl Erasure {
         let mut rows: Vec<_> = state::of_environments().collect();
         rows.retain(|row| names.iter().any(|name| name == row.name));
         rows.sort_by_key(|row| matches!(row.user, User::Account(_)));
+        let tenures = Box::pin(Tenures::read(store, scope, subject)).await?;
         for row in rows {
+            let found_by = |select: Selector| tenures.filter(row.name, select);
             let (filter, treatment, is_exported) = match row.user {
-                User::Account(select) | User::Content(select) => (select(subject), Treatment::Remove, true),
-                User::Residue(select) => (select(subject), Treatment::Remove, false),
+                User::Account(select) | User::Content(select) => (found_by(select), Treatment::Remove, true),
+                User::Residue(select) => (found_by(select), Treatment::Remove, false),
                 User::Items(list) => (subject.by_uid(&format!("{list}.user")), Treatment::RemoveItems(list), false),
-                User::Retain(select, reason) => (select(subject), Treatment::Retain(reason), true),
+                User::Retain(select, reason) => (found_by(select), Treatment::Retain(reason), true),
                 _ => continue,
             };
             holdings.push(Holding { is_exported, treatment, filter, ..of_app(scope, row.name, row.name) });
