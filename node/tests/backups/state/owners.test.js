@@ -6,8 +6,9 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
 const { scratch, write } = require('../../lib/programs');
+const { until } = require('../../lib/wait');
 const { startOutside } = require('./outside');
-const { PASSWORD, Shop } = require('./shop');
+const { PASSWORD, PRELUDE, Shop } = require('./shop');
 const { read } = require('./table');
 
 const shop = new Shop(Shop.site(26560));
@@ -36,11 +37,11 @@ async function unlink(name) {
   await cli('user', 'address', name, '--remove', rows.find(({ address }) => address.startsWith('wechat:')).address);
 }
 
-async function exportedOrders(id) {
+async function exportedOrders(id, from = 'orders') {
   const out = path.join(fs.mkdtempSync(path.join(scratch, 'export-')), 'out');
   await cli('user', 'export', id, '--out', out);
   const lines = fs.readFileSync(path.join(out, 'documents.jsonl'), 'utf8').trim().split('\n').map((line) => JSON.parse(line));
-  return lines.filter(({ collection }) => collection === 'orders').map(({ document }) => document._id);
+  return lines.filter(({ collection }) => collection === from).map(({ document }) => document._id);
 }
 
 /** The owners of the orders under their present `_openid`. */
@@ -185,4 +186,32 @@ test('an undo, a dropped collection and a deleted file give the next user of an 
   await cli('storage', 'restore', version);
   const faces = (await read(shop, '_sys.files')).filter(({ _id }) => _id.startsWith('faces/'));
   assert.deepEqual(faces.map(({ _id, _openid }) => [_id, _openid]), [[`faces/${nancy.sub}.txt`, nancy.sub]]);
+});
+
+test('payments and their records stay with the user who ordered before an unlink', async () => {
+  const checkout = `${PRELUDE}exports.main = ({ outTradeNo, totalFee }) => cloud.cloudPay.unifiedOrder({ body: 'credit', outTradeNo, totalFee, functionName: 'paid' });`;
+  const paid = `${PRELUDE}exports.main = async ({ totalFee }) => {
+    await db.collection('wallets').where({ _openid: cloud.getWXContext().OPENID }).update({ data: { fen: db.command.inc(totalFee) } });
+    return { errcode: 0 };
+  };`;
+  await shop.site.deploy({ checkout: { source: checkout }, paid: { source: paid } });
+  await cli('policy', 'set', 'callers.paid=@wechat', 'triggers=true', 'outside_calls=true');
+  await shop.rpc('Data/Execute', { env, createCollection: { collection: 'wallets' } });
+  const open = (_id) => cli('db', 'insert', 'wallets', JSON.stringify({ _id, _openid: 'o-olive', fen: 0 }));
+  const order = async (outTradeNo, totalFee) => (await shop.request('/v1/functions/checkout', { outTradeNo, totalFee }, (await shop.signIn('o-olive')).access_token)).payment;
+  const { pay } = shop.outside.wechat;
+
+  await shop.rpc('Auth/CreateUser', { env, username: 'olive', password: PASSWORD });
+  await link(await signIn('olive'), 'o-olive');
+  await open('former');
+  const earlier = await order('earlier', 77);
+  await unlink('olive');
+  const later = await order('another', 5);
+  await open('next');
+  for (const payment of [earlier, later]) assert.equal(await pay.send(pay.requestPayment(payment)), 204);
+  await until(async () => (await shop.site.rows('wechat', 'notices')).length === 0);
+  assert.deepEqual(Object.fromEntries((await shop.site.documents('wallets')).map(({ _id, fen }) => [_id, fen])), { former: 77, next: 5 });
+
+  const numbers = async (id) => (await exportedOrders(id, '_sys.pay_orders')).map((one) => one.split('/').at(-1));
+  assert.deepEqual([await numbers('olive'), await numbers('o-olive')], [['earlier'], ['another']]);
 });
