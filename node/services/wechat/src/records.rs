@@ -264,6 +264,12 @@ pub(crate) struct Notice {
     /// Set while a restore may have removed its order from the app. Read it with [`Self::has_later_order`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) later_order: Option<bool>,
+    /// Whether it has been held for an operator to inspect, until it is finished.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_interrupted: bool,
+    /// When an operator last had it delivered again although it was finished, and not undone.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) redelivered_at_ms: Option<i64>,
     /// The earliest known time of its order or message, which decides whose openid it has. Releases up to 0.6.0 did not store it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) ordered_at_ms: Option<i64>,
@@ -278,6 +284,11 @@ impl Notice {
     /// Whether release 0.6.0 held it although some of its writes remain. Later releases refuse such a restore, or interrupt it.
     pub(crate) fn was_partly_undone_at_level5(&self) -> bool {
         level5::has_other_writes(&self.last_error)
+    }
+
+    /// Whether a restore, an undo or an interrupted call may have left data that its function does not expect.
+    pub(crate) fn meets_unexpected_data(&self) -> bool {
+        self.undone_finish.is_some() || self.restores.is_some() || self.ignores_loss
     }
 
     pub(crate) fn is_push(&self) -> bool {

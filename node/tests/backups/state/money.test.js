@@ -9,7 +9,15 @@ const { Owner } = require('../../wechat/books/owner');
 const { FEN, moneyShop } = require('./money-shop');
 const { PRELUDE } = require('./shop');
 
-const { site, cloudPay, order, refund, sent, notify, notices, delivered, deliverUndone, wallet, backUp, restore } = moneyShop(26800);
+/** Credits the wallet without a guard, and then throws if the order is missing. */
+const NAIVE = `${PRELUDE}exports.main = async ({ outTradeNo, totalFee }) => {
+  await db.collection('wallets').doc('ann').update({ data: { fen: db.command.inc(totalFee) } });
+  const { stats } = await db.collection('orders').where({ _id: outTradeNo }).update({ data: { paid: true } });
+  if (!stats.updated && outTradeNo === 'throws') throw new Error('no order');
+  return { errcode: 0 };
+};`;
+
+const { site, cloudPay, order, refund, sent, notify, notices, delivered, deliverUndone, wallet, backUp, restore } = moneyShop(26800, { naive: { source: NAIVE } }, ['callers.naive=@wechat']);
 const outsideCalls = async (env) => (await site.rows('policy', 'show', '--env', env)).find(({ setting }) => setting === 'outside_calls').value;
 
 test('the restore of one collection is refused if a callback has written to it and to another', async () => {
@@ -135,6 +143,33 @@ test('a dead letter runs again after a restore has undone its retry', async () =
   await restore(at);
   await site.cli('fn', 'dead-letters', 'give', '--retry', 'all');
   assert.equal(await wallet(), fen + 1);
+});
+
+test('a callback without a guard credits each payment once, whichever moment is restored', async () => {
+  const [at, fen] = [await backUp(), await wallet()];
+  for (const number of ['accepts', 'throws']) await notify(await order(number, 'naive'));
+  await delivered();
+  const paid = await backUp();
+  const held = (count) => until(async () => {
+    const rows = await notices();
+    return rows.length === count && rows.every(({ abandoned }) => abandoned) && rows;
+  });
+  const deliverWithoutOrders = async () => {
+    await restore(at);
+    await site.refuses(['wechat', 'notices', '--retry', 'undone'], 0, /enter the order as paid.*: accepts, throws/);
+    assert.match((await held(1))[0].last_error, /failed after it had an effect/);
+    assert.equal(await wallet(), fen + 2 * FEN);
+  };
+  await deliverWithoutOrders();
+  await restore(paid);
+  assert.deepEqual([await notices(), await wallet()], [[], fen + 2 * FEN]);
+
+  await deliverWithoutOrders();
+  await site.cli('wechat', 'notices', '--redeliver', (await notices())[0].id.replace('throws', 'accepts'));
+  const rows = await held(2);
+  assert.match(rows[0].last_error, /may have written already.*enter a missing order as paid, and --discard/);
+  for (const { id } of rows) await site.cli('wechat', 'notices', '--discard', id);
+  assert.deepEqual([await notices(), await wallet()], [[], fen + 2 * FEN]);
 });
 
 test('a recovery does not repeat a refund that was made after the last backup', async () => {

@@ -60,7 +60,7 @@ impl LocalCluster {
             };
             for records in &all {
                 if collection.is_none() {
-                    records.hold_listed(&list.record, &area.scope).await?;
+                    records.hold_listed(&list.record, &area.scope, at_ms.unwrap_or(records.now_ms)).await?;
                 }
                 records.explain_later_orders(&list.record.later).await?;
             }

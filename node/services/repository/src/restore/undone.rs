@@ -48,6 +48,8 @@ pub(super) struct Notice {
     attempts: u32,
     #[serde(default)]
     is_interrupted: bool,
+    redelivered_at_ms: Option<i64>,
+    traced_from_ms: Option<i64>,
 }
 
 /// That a function has accepted a notice.
@@ -56,6 +58,7 @@ pub(super) struct Acceptance {
     at: DateTime,
     /// Whether an earlier restore has undone it, and still holds the notice.
     is_held: bool,
+    redelivered_at_ms: Option<i64>,
 }
 
 /// What the restored data has of a notice's writes.
@@ -102,7 +105,17 @@ impl Notice {
         let held = self.undone_finish.filter(|_| self.due_ms == Some(ABANDONED_MS));
         let at = self.finished_at.or(held).filter(|_| !self.discarded)?;
         let is_held = self.finished_at.is_none();
-        Some(Acceptance { at, is_held })
+        Some(Acceptance { at, is_held, redelivered_at_ms: self.redelivered_at_ms })
+    }
+
+    /// Whether an operator may have had it delivered on top of `then`. A delivery after an undo or a restore only replaces
+    /// another, so data that has either is complete.
+    fn may_be_redelivered_since(&self, then: Acceptance) -> bool {
+        match self.redelivered_at_ms {
+            Some(_) => self.redelivered_at_ms != then.redelivered_at_ms,
+            // Release 0.6.0 recorded neither time.
+            None => self.traced_from_ms.is_none() && self.acceptance().is_none_or(|now| now.at != then.at),
+        }
     }
 }
 
@@ -255,20 +268,29 @@ impl Restore {
             }
         }
         let mut accepted = BTreeMap::new();
+        // A lost timeline and the present may each have a record of one notice.
+        let mut kept: BTreeMap<String, Vec<Notice>> = BTreeMap::new();
         self.visit_kept(NOTICES, |one: Notice| {
             if let Some(acceptance) = one.acceptance().filter(|_| is_financial(&one.id, &one.out_trade_no)) {
-                accepted.insert(one.id, acceptance);
+                accepted.insert(one.id.clone(), acceptance);
+            }
+            if !one.discarded {
+                kept.entry(one.id.clone()).or_default().push(one);
             }
         })
         .await?;
         let compare = |(id, state): (String, Restored)| match (state, accepted.get(&id).copied()) {
-            (Restored::Accepted(then), Some(now)) if !then.is_held || (now.is_held && now.at == then.at) => {
+            (Restored::Accepted(then), _) if !then.is_held => {
                 accepted.remove(&id);
-                if now.at != then.at {
+                let records = kept.remove(&id).unwrap_or_default();
+                if records.iter().any(|one| one.may_be_redelivered_since(then)) {
                     list.doubtful.push(id);
-                } else if now.is_held && !then.is_held {
+                } else if records.iter().any(|one| one.finished_at.is_none()) {
                     list.returned.push(id);
                 }
+            }
+            (Restored::Accepted(then), Some(now)) if now.is_held && now.at == then.at => {
+                accepted.remove(&id);
             }
             (Restored::Interrupted, _) => {
                 accepted.remove(&id);
@@ -389,9 +411,32 @@ fn part<T: Clone>(all: &[T], number: usize) -> Vec<T> {
 
 #[cfg(test)]
 mod tests {
-    use bson::rawdoc;
+    use bson::{DateTime, Document, doc, rawdoc};
 
-    use super::{Means, NOTICE_LIFE_MS, ORDER_KNOWN_MS, parse};
+    use super::{Means, NOTICE_LIFE_MS, Notice, ORDER_KNOWN_MS, parse};
+
+    #[test]
+    fn only_a_delivery_on_top_of_the_restored_one_is_doubtful() {
+        let accepted = |at_ms: i64, fields: Document| -> Notice {
+            let mut record = doc! {
+                "_id": "payment/19/n1",
+                "out_trade_no": "n1",
+                "received_at_ms": 1_i64,
+                "function": "paid",
+                "attempts": 0,
+                "finished_at": DateTime::from_millis(at_ms),
+            };
+            record.extend(fields);
+            parse(&bson::serialize_to_vec(&record).unwrap()).unwrap()
+        };
+        let then = accepted(2, doc! {}).acceptance().unwrap();
+        assert!(!accepted(9, doc! { "traced_from_ms": 8_i64 }).may_be_redelivered_since(then));
+        let redelivered = accepted(9, doc! { "traced_from_ms": 1_i64, "redelivered_at_ms": 8_i64 });
+        assert!(redelivered.may_be_redelivered_since(then));
+        assert!(!redelivered.may_be_redelivered_since(redelivered.acceptance().unwrap()));
+        assert!(accepted(9, doc! {}).may_be_redelivered_since(then));
+        assert!(!accepted(2, doc! {}).may_be_redelivered_since(then));
+    }
 
     #[test]
     fn a_restore_is_refused_beyond_the_records_of_the_payments_that_an_environment_takes() {

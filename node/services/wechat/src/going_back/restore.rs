@@ -98,13 +98,15 @@ impl GoingBack {
         self.mark_refunds(at_ms).await
     }
 
-    /// Holds the notices that differ from those of the restored data, which is in `area`.
-    pub async fn hold_listed(&self, list: &RestoredNotices, area: &Scope) -> Result<()> {
+    /// Holds the notices that differ from those of the restored data, which is in `area` and is as of `at_ms`.
+    pub async fn hold_listed(&self, list: &RestoredNotices, area: &Scope, at_ms: i64) -> Result<()> {
         self.change_notices(&list.ids, states::hold).await?;
         if !list.ids.is_empty() {
             self.stop_timers().await?;
         }
         self.change_notices(&list.returned, |ids| states::release(undone(ids))).await?;
+        // The others are being delivered again, or are held after such an attempt.
+        self.change_notices(&list.returned, |ids| states::accept(ids, at_ms)).await?;
         let mut interrupted = list.doubtful.clone();
         for attempt in &list.unfinished {
             let run = format!("system/{}/{}", attempt.function, request_id(&attempt.id, attempt.attempts));

@@ -10,9 +10,11 @@ use crate::records::ABANDONED_MS;
 /// The `last_error` of an undone notice.
 pub(crate) const UNDONE: &str = "held because a restore or an undo has taken back what its function wrote; `yunbase wechat notices --retry undone` delivers all such notices";
 /// That of a notice whose call has had an effect, and has not ended by itself.
-pub(crate) const CUT_OFF: &str = "held because its function was interrupted after it had an effect; check the order, then repeat the whole function with --retry, or complete its work by hand and --discard the notice";
+pub(crate) const CUT_OFF: &str = "held because its function was interrupted after it had an effect; inspect what it wrote, complete its work by hand, and --discard the notice, because --retry would repeat its writes";
+/// That of a notice whose function has thrown or declined after an effect, on data that has gone back.
+pub(crate) const FAILED_AGAIN: &str = "held because its function failed after it had an effect, on data that it may not expect; inspect what it wrote, complete its work by hand, enter a missing order as paid, and --discard the notice, because --retry would repeat its writes";
 /// That of a notice of which the data has some writes, but perhaps not all.
-pub(crate) const PARTLY_UNDONE: &str = "held because the data may have only a part of what its function wrote, after a restore or an undo; check the order, then repeat the whole function with --retry, or complete its work by hand and --discard the notice";
+pub(crate) const PARTLY_UNDONE: &str = "held because the data may have only a part of what its function wrote, after a restore or an undo; inspect the order first, add by hand what is missing, and --discard the notice, because --retry would repeat any write that is there";
 
 /// A filter, and the update for all records that match it.
 pub(crate) type Change = (Document, Document);
@@ -50,6 +52,25 @@ pub(crate) fn release(selection: Document) -> Change {
         "$unset": { "due_ms": "", "may_have_writes": "", "later_order": "" },
     };
     (selection, update)
+}
+
+/// Makes the notices in `selection` accepted as of `at_ms`, whatever has become of them since, and voids their running attempts.
+pub(crate) fn accept(selection: Document, at_ms: i64) -> Change {
+    let at = DateTime::from_millis(at_ms);
+    let is_changed = doc! { "$or": [{ "due_ms": { "$gte": 0 } }, { "finished_at": { "$gt": at } }] };
+    let update = doc! {
+        "$set": { "finished_at": at, "last_error": "" },
+        "$unset": {
+            "due_ms": "",
+            "undone_finish": "",
+            "is_interrupted": "",
+            "may_have_writes": "",
+            "later_order": "",
+            "postponed_at_ms": "",
+        },
+        "$inc": { "attempts": 1, "restores": 1 },
+    };
+    (doc! { "$and": [selection, is_changed] }, update)
 }
 
 /// Voids the running attempts of the notices that are due by `due_ms`, because they may have written to the replaced data.

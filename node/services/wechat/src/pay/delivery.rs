@@ -2,7 +2,8 @@
 //!
 //! Each attempt has a request id that every node would compute, so it runs once even if two nodes briefly both lead.
 //! The next attempt gets a new id only if the last has had no effect, or if its own code has thrown or declined. A call that was
-//! interrupted after an effect is never repeated: its notice is held.
+//! interrupted after an effect is never repeated: its notice is held. So is one that fails after an effect once the data has gone
+//! back, because it would probably fail, and write, each time.
 
 use std::time::{Duration, Instant};
 
@@ -18,7 +19,7 @@ use yunbase_insight::traces::{Span, span_of};
 
 use super::undelivered::finish;
 use crate::error::{Result, excerpt};
-use crate::going_back::states::{CUT_OFF, interrupt};
+use crate::going_back::states::{CUT_OFF, FAILED_AGAIN, interrupt};
 use crate::push::acceptance::{is_accepted, is_answer, is_shipping_reminder};
 use crate::records::{ABANDONED_MS, Notice, PUSH_ID_PREFIX};
 use crate::{Context, Wechat};
@@ -96,11 +97,18 @@ impl Wechat {
             }
             Some(error) => {
                 filter.insert("attempts", i64::from(notice.attempts));
-                if let Some(call) = &call
-                    && self.functions.retire(call).await? == Effect::Interrupted
-                {
+                let effect = match &call {
+                    Some(call) => self.functions.retire(call).await?,
+                    None => Effect::None,
+                };
+                let reason = match effect {
+                    Effect::Interrupted => Some(CUT_OFF),
+                    Effect::Finished if notice.meets_unexpected_data() => Some(FAILED_AGAIN),
+                    Effect::None | Effect::Repeatable | Effect::Finished => None,
+                };
+                if let Some(reason) = reason {
                     tracing::error!(env, notice = notice.id, function, error, "holding an interrupted payment notice");
-                    let (filter, update) = interrupt(filter, &format!("{CUT_OFF}: {error}"));
+                    let (filter, update) = interrupt(filter, &format!("{reason}: {error}"));
                     return self.update_notice(&context(), filter, update).await.map(|_| None);
                 }
                 let mut due_ms = now_ms + backoff_ms(notice.attempts);

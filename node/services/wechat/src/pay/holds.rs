@@ -24,6 +24,7 @@ pub(super) const REFUNDED: &str = "held because the order has a refund and may b
 const UNCONFIRMED: &str = "held because a refund of the order has an unknown outcome; check it on the merchant platform, then deliver it with --retry if the customer should still get the order, or else --discard it";
 const UNCHECKED: &str = "held because WeChat Pay could not be asked whether the order has a refund; check it on the merchant platform, then deliver it with --retry if the customer should still get the order, or else --discard it";
 const LOST: &str = "held because a restore or an undo may have removed the order from the app; enter it again if so and deliver this notice with --retry, or refund it and --discard the notice";
+const LOST_AFTER_A_CALL: &str = "held because its function may have written already, and a restore or an undo may have removed the order from the app; inspect what it wrote, complete its work by hand, enter a missing order as paid, and --discard the notice, because --retry would repeat its writes";
 /// A younger notice of a recent order is delivered without asking WeChat Pay, so that ordinary payments cost no request.
 const FRESH_MS: i64 = 5000;
 /// The notice of an older order may have been delayed on its way.
@@ -131,10 +132,15 @@ impl Wechat {
         if was_held || !order.is_some_and(|order| order.may_be_lost) {
             return Ok(false);
         }
-        tracing::warn!(env = context.env, notice = notice.id, reason = LOST, "holding a payment notice");
+        let has_run = notice.is_interrupted || notice.redelivered_at_ms.is_some();
+        let reason = if has_run { LOST_AFTER_A_CALL } else { LOST };
+        tracing::warn!(env = context.env, notice = notice.id, reason, "holding a payment notice");
         let filter = doc! { "_id": &notice.id, "ignores_loss": { "$ne": true } };
-        let update = doc! { "$set": { "due_ms": ABANDONED_MS, "last_error": LOST, "ignores_loss": true } };
-        self.update_notice(context, filter, update).await?;
+        let mut fields = doc! { "due_ms": ABANDONED_MS, "last_error": reason, "ignores_loss": true };
+        if has_run {
+            fields.insert("is_interrupted", true);
+        }
+        self.update_notice(context, filter, doc! { "$set": fields }).await?;
         Ok(true)
     }
 

@@ -156,6 +156,8 @@ impl Wechat {
             may_have_writes: false,
             traced_from_ms: self.traced_from_ms(),
             later_order: None,
+            is_interrupted: false,
+            redelivered_at_ms: None,
             ordered_at_ms,
         })
     }

@@ -47,17 +47,23 @@ fn selected(id: &str) -> Document {
 impl Wechat {
     /// Makes a finished notice due now, or all undone ones. A payment is checked for refunds again. Returns whether there were any.
     pub(crate) async fn redeliver_notice(&self, context: &Context, id: &str) -> Result<bool> {
-        let filter = match id {
-            ALL_UNDONE => is_undone(),
-            _ => doc! { "_id": id, "$and": [is_finished()] },
-        };
+        let (notices, now_ms) = (self.collection(context, NOTICES), self.clock.now_unix_ms());
         // Under the number of the last attempt, the call would only return its stored outcome.
-        let update = doc! {
-            "$set": { "due_ms": self.clock.now_unix_ms(), "ignores_refunds": false },
-            "$unset": { "finished_at": "", "postponed_at_ms": "", "discarded": "" },
-            "$inc": { "attempts": 1 },
+        let update = |fields: Document| {
+            doc! {
+                "$set": fields,
+                "$unset": { "finished_at": "", "postponed_at_ms": "", "discarded": "", "ignores_loss": "" },
+                "$inc": { "attempts": 1 },
+            }
         };
-        self.collection(context, NOTICES).update_all(filter, update).await
+        let mut fields = doc! { "due_ms": now_ms, "ignores_refunds": false };
+        let undone = doc! { "$and": [selected(id), is_undone()] };
+        if notices.update_all(undone, update(fields.clone())).await? {
+            return Ok(true);
+        }
+        // This delivery adds to the writes of the last one, so a restore cannot take either for the other.
+        fields.insert("redelivered_at_ms", now_ms);
+        notices.update_all(doc! { "_id": id, "finished_at": { "$exists": true } }, update(fields)).await
     }
 
     /// Makes the selected notices due now. Returns whether there were any.
@@ -74,7 +80,12 @@ impl Wechat {
         if notices.update_all(undone, update).await? {
             return Ok(true);
         }
-        let update = finish(self.clock.now_unix_ms(), doc! { "discarded": true });
+        // An interrupted one has been completed by hand, and a restore takes that back too.
+        let now_ms = self.clock.now_unix_ms();
+        if self.update_notice(context, doc! { "_id": id, "is_interrupted": true }, finish(now_ms, doc! {})).await? {
+            return Ok(true);
+        }
+        let update = finish(now_ms, doc! { "discarded": true });
         self.update_notice(context, doc! { "_id": id }, update).await
     }
 

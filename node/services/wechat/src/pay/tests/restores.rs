@@ -8,7 +8,7 @@ use super::holds::ACCEPT;
 use super::*;
 use crate::GoingBack;
 use crate::going_back::check::{UndoCheck, Undone};
-use crate::going_back::states::{Change, hold, void_attempts};
+use crate::going_back::states::{Change, FAILED_AGAIN, accept, hold, void_attempts};
 
 const PAYMENT: &str = "payment/19/n1";
 
@@ -214,6 +214,40 @@ async fn a_delivery_is_held_only_if_it_was_interrupted_after_an_effect() {
     assert_eq!(shop.status().await, PayStatus::default());
     let calls = shop.function.calls.lock().clone();
     assert_ne!(calls[3].request_id, calls[4].request_id);
+}
+
+#[tokio::test]
+async fn an_undone_notice_is_held_if_its_function_fails_after_an_effect() {
+    let shop = Shop::delivered().await;
+    shop.restore().await;
+    assert!(shop.retry_undone().await);
+    for effect in [Effect::None, Effect::Repeatable] {
+        *shop.function.effect.lock() = Some(effect);
+        assert!(shop.attempt(THROW).await.is_some(), "{effect:?}");
+    }
+    *shop.function.effect.lock() = Some(Effect::Finished);
+    assert_eq!(shop.attempt(THROW).await, None);
+    assert!(shop.stored(PAYMENT).await.last_error.starts_with(FAILED_AGAIN));
+    assert!(!shop.retry_undone().await);
+
+    assert!(shop.wechat.retry_notice(&context(ENV), PAYMENT).await.unwrap());
+    assert_eq!(shop.attempt("{}").await, None);
+    assert_eq!(shop.calls_and_holds().await, (5, 1));
+    // The next restore takes back what the operator has entered by hand.
+    assert!(shop.discard(PAYMENT).await);
+    assert_eq!(shop.restore().await, 1);
+}
+
+#[tokio::test]
+async fn an_attempt_ends_when_a_restore_brings_back_the_writes_of_its_notice() {
+    let shop = Shop::delivered().await;
+    let at_ms = shop.database.now_unix_ms();
+    shop.restore().await;
+    assert!(shop.retry_undone().await);
+    shop.attempt(THROW).await;
+    shop.change(accept(doc! {}, at_ms)).await;
+    assert_eq!(shop.status().await, PayStatus::default());
+    assert_eq!(shop.restore().await, 1);
 }
 
 #[tokio::test]

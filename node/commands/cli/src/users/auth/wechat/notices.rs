@@ -121,13 +121,13 @@ async fn list(service: &mut Connection, env: &str, args: &NoticesArgs) -> Result
     }
 }
 
-/// A function that finds no order usually accepts the notice all the same.
+/// A function that finds no order usually accepts the notice all the same, and may write something else.
 fn warn_of_later_orders(rows: &[Document]) {
     let later = rows.iter().filter(|row| row.get_bool("later_order").unwrap_or(false));
     let numbers: Vec<&str> = later.filter_map(|row| row.get_str("out_trade_no").ok()).collect();
     if !numbers.is_empty() {
         print_warning(format_args!(
-            "these paid orders were placed after the restored moment; if the app no longer has one, enter it again and --redeliver its notice, or refund it: {}",
+            "these paid orders were placed after the restored moment; if the app lacks one after this delivery, inspect what its function wrote, complete that by hand and enter the order as paid, because another delivery would repeat those writes: {}",
             numbers.join(", ")
         ));
     }
