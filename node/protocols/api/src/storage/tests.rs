@@ -332,7 +332,7 @@ async fn copies_that_are_lost_before_the_commit_are_made_again() {
     let gone = commit(&bed.nodes[0].files, "b").await.unwrap_err();
     assert_eq!(gone.code(), "STORAGE_REQUEST_FAIL");
     assert!(gone.to_string().contains("is not stored"), "{gone}");
-    assert_eq!(yunbase_protocol::status::kind_json(&wire::status_of(gone, "r")), r#""chunk_vanished""#);
+    assert_eq!(yunbase_protocol::status::kind_json(&status_of(gone, "r")), r#""chunk_vanished""#);
 }
 
 #[tokio::test(flavor = "multi_thread")]

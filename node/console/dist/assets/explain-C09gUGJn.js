@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-hGbd9sf0.js";

@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-L9oFvZhO.js";
