@@ -10,7 +10,9 @@ use std::sync::Arc;
 use bson::{DateTime, Document, doc, rawdoc};
 use serde_json::Value;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
+use yunbase_base::state::unlinks::moves_since;
 use yunbase_base::system_store::{Scope, or_empty, raw, record, unexpected};
+use yunbase_docdb_core::history::Person;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_server_proto::{ListDeadLettersResponse, RetryDeadLetterResponse};
 
@@ -125,6 +127,13 @@ impl DeadLetters {
                 letter.message
             )));
         }
+        // This is no failure of the request, so that a retry of all letters goes on with the others.
+        if let Some(uid) = Box::pin(self.unlinked_user(scope, letter)).await? {
+            let error = format!(
+                "not retried, because the event has a WeChat id that the user {uid} has unlinked since, and that may now be another user's; do the function's work for that user by hand, and then discard the letter"
+            );
+            return Ok(RetryDeadLetterResponse { found: true, error });
+        }
         let position = id.rsplit('/').next().unwrap_or(id);
         let change = (&*letter.function, &*letter.trigger, position);
         let call = attempt(&scope.env, change, letter.attempts, letter.event.clone().into());
@@ -143,6 +152,15 @@ impl DeadLetters {
             Err(failure) => return Err(failure),
         };
         Ok(RetryDeadLetterResponse { found: true, error })
+    }
+
+    /// The uid of a user who has given up an openid or unionid in the event since its change, and has not linked it again.
+    async fn unlinked_user(&self, scope: &Scope, letter: &DeadLetter) -> Result<Option<String>, Failure> {
+        let event: Value = serde_json::from_str(&letter.event).unwrap_or_default();
+        let time = event["Time"].as_str().and_then(|time| time.parse::<jiff::Timestamp>().ok());
+        let moves = moves_since(&self.0.store, scope, time.map_or(0, jiff::Timestamp::as_millisecond)).await?;
+        let found = moves.into_iter().find(|(former, _)| Person::places_of(former, &letter.event).next().is_some());
+        Ok(found.map(|(_, uid)| uid))
     }
 
     /// Returns how many of the letters existed.

@@ -40,7 +40,7 @@ impl dead_letters_server::DeadLetters for DeadLetterService {
         let outcome = self.letters.retry(&call.scope, &args.id).await;
         let detail = match &outcome {
             Ok(retried) if !retried.found => "not found",
-            Ok(retried) if !retried.error.is_empty() => "the function failed",
+            Ok(retried) if !retried.error.is_empty() => "the letter remains",
             _ => "",
         };
         let act = Act::new("function.retry_dead_letter", &args.id).with(detail);

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::sleep;
+use yunbase_base::state::unlinks::{UNLINKS, Unlink};
 use yunbase_base::testing::ENV;
 
 use super::*;
 use crate::changes;
 use crate::record::{CHANGES, ChangeTrigger};
-use crate::trigger_fixture::{Behaviour, Fixture, Functions, Node, scope};
+use crate::trigger_fixture::{Behaviour, Fixture, Functions, Node, START_MS, scope};
 
 struct Shop {
     bed: Arc<Fixture>,
@@ -121,7 +122,7 @@ async fn pages_of_the_largest_events_miss_no_letter_of_the_same_millisecond() {
             event: " ".repeat(yunbase_base::functions::limits::EVENT_BYTES_MAX),
             message: String::new(),
             attempts: 2,
-            at: DateTime::from_millis(crate::trigger_fixture::START_MS),
+            at: DateTime::from_millis(START_MS),
         };
         shop.bed.put(ENV, DEAD_LETTERS, id, &letter).await;
     }
@@ -131,4 +132,30 @@ async fn pages_of_the_largest_events_miss_no_letter_of_the_same_millisecond() {
     assert_eq!((first.letters.len(), &*last.next), (100, ""));
     let listed = first.letters.into_iter().chain(last.letters);
     assert_eq!(Vec::from_iter(listed.map(|letter| letter.id)), ids);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_letter_with_an_openid_that_was_unlinked_since_its_change_is_not_retried() {
+    const OPENID: &str = "oCarol0123456789012345678901";
+    let shop = Shop::new(0, false).await;
+    *shop.behaviour.lock() = Behaviour::Returns;
+    let unlink = Unlink::new(OPENID, "carol", START_MS);
+    shop.bed.put(ENV, UNLINKS, &unlink.id, &unlink).await;
+    let cases = [(OPENID, START_MS - 1000, false), (OPENID, START_MS + 1000, true), ("daisy", START_MS - 1000, true)];
+    for (number, (owner, changed_ms, is_retried)) in cases.into_iter().enumerate() {
+        let time = crate::background::time_text(changed_ms);
+        let letter = DeadLetter {
+            id: format!("ship/t/{number}.0"),
+            function: "ship".to_owned(),
+            trigger: "t".to_owned(),
+            event: serde_json::json!({ "DocumentId": 1, "Document": { "_openid": owner }, "Time": time }).to_string(),
+            message: String::new(),
+            attempts: 2,
+            at: DateTime::from_millis(START_MS + 2000),
+        };
+        shop.bed.put(ENV, DEAD_LETTERS, &letter.id, &letter).await;
+        let error = Box::pin(shop.letters.retry(&shop.scope, &letter.id)).await.unwrap().error;
+        assert_eq!((error.is_empty(), error.contains("the user carol")), (is_retried, !is_retried), "{error}");
+    }
+    assert_eq!((shop.functions.runs().len(), shop.all().await.len()), (2, 1));
 }
