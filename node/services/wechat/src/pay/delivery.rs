@@ -48,13 +48,14 @@ impl Wechat {
     /// On a full disk the function is not called, because it could not store the order. That is an error, and does not
     /// count as an attempt.
     pub(crate) async fn attempt(&self, env: &str, notice: &Notice) -> Result<Option<Value>> {
+        let context = || Context::of_node(env, Instant::now() + STORE_TIMEOUT);
         if self.hold_if_written(env, notice).await?
+            || Box::pin(self.hold_if_unlinked(&context(), notice)).await?
             || self.hold_if_refunded(env, notice).await?
             || self.postpone_if_early(env, notice).await?
         {
             return Ok(None);
         }
-        let context = || Context::of_node(env, Instant::now() + STORE_TIMEOUT);
         let function = match notice.is_push() && notice.function.is_empty() {
             true => self.late_route(&context(), notice).await?,
             false => Some(notice.function.clone()),

@@ -19,7 +19,7 @@ pub(crate) fn is_set() -> Document {
     doc! { "$gte": 0 }
 }
 
-/// The filter for notices that are held because of a restore or an undo, and not because of a refund.
+/// The filter for notices that are held because of a restore or an undo, and not because of a refund or an unlink.
 pub(crate) fn is_undone() -> Document {
     doc! { "due_ms": ABANDONED_MS, "undone_finish": { "$exists": true }, "ignores_refunds": false }
 }

@@ -10,7 +10,7 @@ const RECOMMENDATION_MEMBERS: [&str; 2] = ["IosRefundQueryResponse", "result_cod
 /// WeChat withholds a shop's money if these are ignored.
 const TRADE_PREFIXES: [&str; 2] = ["trade_manage_remind_", "wxa_trade_controlled"];
 
-pub(super) fn is_virtual_payment(kind: &str) -> bool {
+pub(crate) fn is_virtual_payment(kind: &str) -> bool {
     kind.starts_with(VIRTUAL_PAYMENT_PREFIX)
 }
 

@@ -10,7 +10,7 @@ use super::acceptance::{is_accepted, is_virtual_payment, needs_route};
 use super::apps::PushApp;
 use super::{Message, text};
 use crate::error::{Error, Result, excerpt};
-use crate::records::{NOTICES, Notice, PUSH_APPS, PUSH_ID_PREFIX};
+use crate::records::{ABANDONED_MS, NOTICES, Notice, PUSH_APPS, PUSH_ID_PREFIX};
 use crate::{Context, Wechat};
 
 /// The part of WeChat's time limit that is left for the response to travel.
@@ -137,7 +137,7 @@ impl Wechat {
                 return Ok(Some(serde_json::from_str(&answer).unwrap_or_default()));
             }
             let has_time = Instant::now() + POLL_INTERVAL + RESPONSE_TIME < context.deadline;
-            if stored.attempts > 0 || !may_wait || !has_time {
+            if stored.attempts > 0 || stored.due_ms == Some(ABANDONED_MS) || !may_wait || !has_time {
                 break;
             }
             tokio::time::sleep(POLL_INTERVAL).await;

@@ -7,7 +7,7 @@ use super::holds::ACCEPT;
 use super::*;
 
 impl Shop {
-    async fn unlink_payer(&self, uid: &str) {
+    pub(super) async fn unlink_payer(&self, uid: &str) {
         self.database.pass(1000);
         let unlink = Unlink::new("o1", uid, self.database.now_unix_ms());
         self.wechat.collection(&context(ENV), UNLINKS).insert(&unlink).await.unwrap();

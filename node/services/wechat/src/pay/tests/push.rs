@@ -1,6 +1,7 @@
 //! The events of virtual payments, which are delivered as notices.
 
 use tokio::sync::Semaphore;
+use yunbase_auth::records::USERS;
 
 use super::*;
 use crate::push::apps::PushApp;
@@ -27,7 +28,7 @@ impl Shop {
     /// Pushes the event about `order` to a function that returns `result`. `None` stands for status 503.
     async fn push(&self, kind: &str, order: &str, result: &'static str) -> Option<Value> {
         *self.function.result.lock() = result;
-        let message = json!({ "MsgType": "event", "Event": kind, "OutTradeNo": order });
+        let message = json!({ "MsgType": "event", "Event": kind, "OutTradeNo": order, "OpenId": "o1" });
         let permit = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
         let (context, app) = (context(ENV), self.push_app().await.unwrap());
         let message = message.as_object().unwrap();
@@ -101,4 +102,35 @@ async fn every_copy_of_a_refund_query_gets_the_answer_of_one_call() {
         assert_eq!(vec![first, concurrent, push().await], vec![expected; 3]);
     }
     assert_eq!(shop.function.calls.lock().len(), results.len());
+}
+
+#[tokio::test]
+async fn a_virtual_order_that_may_precede_an_unlink_is_held() {
+    const DONE: &str = r#"{"ErrCode":0}"#;
+    const REFUND: &str = "xpay_refund_notify";
+    let shop = Shop::new().await;
+    shop.set_routes(&[DELIVER, REFUND]).await;
+    shop.unlink_payer("carol").await;
+    assert_eq!(shop.push(DELIVER, "soon", DONE).await, None);
+    shop.database.pass(86_400_000);
+    assert_eq!(shop.push(REFUND, "old", DONE).await, None);
+    assert!(shop.function.calls.lock().is_empty());
+    assert_eq!(shop.status().await.abandoned_notices, 2);
+
+    let context = context(ENV);
+    let held = shop.wechat.earliest::<Notice>(ENV).await.unwrap();
+    assert_eq!(held.len(), 2);
+    for Notice { last_error, .. } in &held {
+        assert!(last_error.contains("the user carol, who unlinked the WeChat account at "), "{last_error}");
+    }
+    assert!(shop.wechat.retry_notice(&context, &held[0].id).await.unwrap());
+    shop.attempt(DONE).await;
+    assert_eq!(shop.function.calls.lock().len(), 1);
+
+    let done = Some(json!({ "ErrCode": 0 }));
+    assert_eq!(shop.push(DELIVER, "later", DONE).await, done);
+    // Once she has linked the account again, nobody else can have ordered.
+    let carol = bson::doc! { "_id": "carol", "openid": "o1" };
+    shop.wechat.collection(&context, USERS).insert(&carol).await.unwrap();
+    assert_eq!(shop.push(REFUND, "own", DONE).await, done);
 }
