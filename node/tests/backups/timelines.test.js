@@ -77,15 +77,16 @@ test('a restore in place repeats the revocations of the lost timeline, and keeps
     fs.cpSync(from, to, { recursive: true });
     await shop.restart(server);
   };
-  const post = async (route, body) => (await fetch(shop.url + route, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) })).json();
-  const signIn = () => post('/auth/v1/signin/anonymously', { client_id: 'prod' });
+  const post = async (route, body, more) => (await fetch(shop.url + route, { method: 'POST', headers: { 'content-type': 'application/json', ...more }, body: JSON.stringify(body) })).json();
+  const signIn = (headers) => post('/auth/v1/signin/anonymously', { client_id: 'prod' }, headers);
+  const regular = { 'x-device-id': 'the-device-of-a-regular' };
   const refreshes = async ({ refresh_token }) => 'access_token' in await post('/auth/v1/token', { client_id: 'prod', grant_type: 'refresh_token', refresh_token });
   const ticketKey = async () => JSON.parse(await shop.cli('auth', 'ticket-key', 'create')).private_key_id;
   const addOperator = async (name, role) => ({ name, password: (await shop.value('operator', 'add', name, '--role', role)).password });
   const enters = async (operator) => 'access_token' in await post('/operators/v1/sign-in', operator);
 
   await shop.cli('policy', 'set', 'sign_in.anonymous=true');
-  const [kept, ended, keptKey, deletedKey] = [await signIn(), await signIn(), await ticketKey(), await ticketKey()];
+  const [kept, ended, keptKey, deletedKey] = [await signIn(regular), await signIn(), await ticketKey(), await ticketKey()];
   const [owner, leaver, stayer] = [await addOperator('first', 'owner'), await addOperator('leaver', 'developer'), await addOperator('stayer', 'viewer')];
   const { secret_id } = await shop.value('key', 'create');
   const setForm = (collection, ...editors) => shop.cli('form', 'set', collection, '--field', 'name:text', ...editors.flatMap((name) => ['--editor', name]));
@@ -113,7 +114,7 @@ test('a restore in place repeats the revocations of the lost timeline, and keeps
   const { timeline } = (await shop.rows('backup', 'create', ...place, '--all')).find(({ environment }) => environment === 'prod');
   await copy(snapshot, server.data);
 
-  const [newer, newerKey] = [await signIn(), await ticketKey()];
+  const [newer, newerKey] = [await signIn(regular), await ticketKey()];
   const words = ['backup', 'restore', ...place, '--timeline', timeline, '--yes'];
   await setService('contested', 'contested-newer');
   await setForm('menu');
