@@ -38,7 +38,7 @@ async function deliverUndone(numbers, later = numbers) {
   const status = await site.value('wechat', 'pay', 'status');
   assert.deepEqual([status.undone_notices, status.abandoned_notices], [numbers.length, numbers.length]);
   assert.deepEqual(await site.findings(/pay_und/), ['pay_undone']);
-  await site.refuses(['wechat', 'notices', '--retry', 'undone'], 0, new RegExp(`or refund it: ${later.join(', ')}\n`));
+  await site.refuses(['wechat', 'notices', '--retry', 'undone'], 0, new RegExp(`would repeat those writes: ${later.join(', ')}\n`));
   await retry(async () => assert.deepEqual([await held(), await paid()], [[], numbers]));
 }
 
