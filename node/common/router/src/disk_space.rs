@@ -1,8 +1,8 @@
 //! Monitors free space in the data folder to keep the disk from filling, because a log write that fails for lack of
 //! space stops the node.
 //!
-//! Below the reserve (`disk_reserve_mib`), the node transfers its leaderships if a majority has more room, and rejects
-//! ordinary writes to any group that it still leads with `RESOURCE_INSUFFICIENT`. Down to half the reserve, end users
+//! Below the reserve (`disk_reserve_mib`), the node transfers its leaderships if a majority has more room, and writes
+//! wait for that. Otherwise it rejects ordinary writes with `RESOURCE_INSUFFICIENT`. Down to half the reserve, end users
 //! can still sign in. The second half serves only deletions and the owner's other urgent writes. Below the floor, a
 //! sixteenth of the reserve, the node stores nothing, and a start waits. All states end when space is freed.
 

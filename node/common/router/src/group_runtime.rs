@@ -265,6 +265,10 @@ impl GroupRuntime {
                 Urgency::Owner => Admission::Owner,
             };
             outcome = Box::pin(self.group.propose_up_to(tier, command, deadline)).await;
+            // Only this node lacks room, so it is handing the group over, and the next leader takes the command.
+            if matches!(outcome, Err(ProposeError::DiskFull)) && self.group.majority_admission() <= tier {
+                return Attempt::NotLeader(None);
+            }
         }
         match outcome {
             Ok(proposed) => Attempt::Done(Ok(proposed.reply)),
