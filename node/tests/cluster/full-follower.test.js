@@ -4,6 +4,7 @@
 const assert = require('node:assert/strict');
 const path = require('node:path');
 const test = require('node:test');
+const { Shop } = require('../backups/state/shop');
 const { scratch } = require('../lib/programs');
 const { jsonLines } = require('../lib/processes');
 const { retry, until } = require('../lib/wait');
@@ -84,5 +85,23 @@ test('a follower with a full disk', { skip: process.getuid() !== 0 && 'mounting 
     await retry(() => site.cli('status', '--check'));
     for (const key of [first, second, staging]) await refuses(key);
     assert.deepEqual(await onFollower([...count, '--env', 'staging']), [{ count: 1 }]);
+  });
+
+  await t.test('fails no write if its disk fills while it leads', async () => {
+    const { rpc } = new Shop(site);
+    const leads = async () => JSON.parse(await site.cli('status', '-o', 'json')).groups.slice(1).map(({ leader }) => Number(leader) === 3);
+    await retry(async () => {
+      for (const group of [1, 2]) await rpc('Cluster/TransferLeader', { group, node: 3 });
+      assert.deepEqual(await leads(), [true, true]);
+    });
+    let hasLeft = false;
+    const write = async () => {
+      while (!hasLeft) await rpc('Data/Execute', { env: 'shop', insert: { collection: 'orders', documents: [{}] } });
+    };
+    const fill = async () => {
+      await disk.leave(60);
+      await until(async () => !(await leads()).includes(true));
+    };
+    await Promise.all([write(), write(), write(), fill().finally(() => (hasLeft = true))]);
   });
 });
