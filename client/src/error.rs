@@ -172,8 +172,8 @@ impl Error {
         self.unknown || self.is_partial()
     }
 
-    /// Whether a write to many documents has stopped after changing some of them. The message says how many, and names the operation
-    /// that undoes them.
+    /// Whether a write to many documents has stopped after changing some of them. The message says how many, and how to
+    /// continue.
     pub fn is_partial(&self) -> bool {
         self.code == "DATABASE_PARTIAL_WRITE"
     }

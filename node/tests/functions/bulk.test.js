@@ -63,8 +63,7 @@ test('a $merge that fails later says how much it wrote, and that is undone', () 
   cli('db', 'insert', 'prices', '{"_id": "last", "price": "12.5"}');
   const merge = [{ $merge: { into: 'prices', whenMatched: [{ $set: { price: { $multiply: ['$price', 2] } } }] } }];
   const { stderr } = refusal('db', 'aggregate', 'prices', JSON.stringify([{ $match: { _id: { $in: [1, 2, 'last'] } } }, ...merge]));
-  const [, changed, operation] = /DATABASE_PARTIAL_WRITE: the write stopped after changing (\d+) documents; undo operation (\w+)/.exec(stderr);
-  assert.match(stderr, /an undo works only while `yunbase db history` lists the operation[^]*DATABASE_PARTIAL_WRITE/);
+  const [, changed, operation] = /DATABASE_PARTIAL_WRITE: the write stopped after changing (\d+) documents; remove the cause and repeat it only for the remaining documents; operation (\w+)/.exec(stderr);
   assert.deepEqual([Number(changed), count('prices', { price: 400 })], [2, 2]);
   cli('db', 'undo', 'prices', '--operation', operation, '--yes');
   assert.equal(count('prices', { price: 200 }), PRICES);

@@ -8,7 +8,6 @@ use yunbase_client::status::{error_details, kind_json};
 
 use crate::exit::Exit;
 use crate::output::{print_error, print_note};
-use crate::say;
 
 /// A failed command: what to print on standard error and how to end.
 #[derive(Debug, thiserror::Error)]
@@ -108,13 +107,6 @@ pub fn conclude(result: Result<(), CliError>) -> Exit {
             // Before the error, which scripts and editors take from the end.
             if let Some(action) = crate::permission::of_command().filter(|_| error.exit == Exit::Auth) {
                 print_note(format_args!("this command needs the permission `{}`", action.name()));
-            }
-            // The node's message begins with the undo, although a full disk may have deleted the history that it needs.
-            if error.code == Some(ErrorCode::DatabasePartialWrite) {
-                print_note(say!(
-                    "if the error names the documents after an _id, remove its cause and repeat the write for those documents only, with `$gt` on _id in the filter; an undo works only while `yunbase db history` lists the operation, and a full disk can delete that history",
-                    "如果错误指出的是某个 _id 之后的文档，请先排除原因，再在筛选条件中对 _id 使用 `$gt`，只对这些文档重新写入；只有 `yunbase db history` 仍列出该操作时才能撤销，而磁盘写满时这些历史可能被删除"
-                ));
             }
             print_error(&error.message);
             if error.code == Some(ErrorCode::ResourceInsufficient) {

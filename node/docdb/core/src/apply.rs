@@ -86,7 +86,7 @@ pub(crate) fn command(
         progress.counts = step.earlier;
     }
     let place = Place { log_index, now_ms: command.now_ms };
-    let changed_before = progress.counts.modified;
+    let (changed_before, done_to) = (progress.counts.modified, progress.done_to.clone());
     let write = |state: &mut State, draft: &mut Draft<'_>| -> Result<Executed, Failure> {
         let executed = execute(state, draft, &place, &command, progress)?;
         definition::log(state, draft, &place, &command.env, &command.op)?;
@@ -101,7 +101,10 @@ pub(crate) fn command(
         Err(Failure::Refused(error)) => {
             draft.rollback();
             match state.level() >= bulk::LEVEL {
-                true => Err(bulk::after_steps(error, changed_before, state.author.as_ref())),
+                true => {
+                    let (_, guard) = command.op.parts();
+                    Err(bulk::after_steps(error, changed_before, &done_to, guard, state.author.as_ref()))
+                }
                 false => Err(error),
             }
         }

@@ -38,7 +38,7 @@ pub(crate) fn at_document(error: Error, id: &[u8], guard: Option<&Guard>) -> Err
 /// Adds to `cause` that a write has come as far as the encoded `id`.
 pub(crate) fn after_document(cause: String, id: &[u8], guard: Option<&Guard>) -> String {
     let Some(id) = shown_id(id, guard) else { return cause };
-    format!("cannot change the documents after _id {id}: {cause}")
+    format!("the documents after _id {id} remain, and `$gt` selects those with that type of _id: {cause}")
 }
 
 /// An end user is not shown an `_id`, because she may not be allowed to read its document.
@@ -53,20 +53,27 @@ pub fn partial_message(cause: &str, count: u64, author: Option<&Author>) -> Stri
         Some(author) => {
             let operation = format!("{:016x}", author.operation);
             format!(
-                "the write stopped after changing {count} documents; undo operation {operation} before you repeat it, or exclude those documents: {cause}"
+                "the write stopped after changing {count} documents; remove the cause and repeat it only for the remaining documents; operation {operation} can be undone only while the history lists it, and a full disk can delete the history: {cause}"
             )
         }
         None => format!("the write stopped after changing {count} documents: {cause}"),
     }
 }
 
-/// The outcome of a write whose step is refused after earlier steps have changed `count` documents.
-pub(crate) fn after_steps(error: Error, count: u64, author: Option<&Author>) -> Error {
+/// The outcome of a write whose step is refused after earlier steps have changed `count` documents up to the encoded `done_to`.
+pub(crate) fn after_steps(
+    error: Error,
+    count: u64,
+    done_to: &[u8],
+    guard: Option<&Guard>,
+    author: Option<&Author>,
+) -> Error {
     // These are not the outcome of the write, which this attempt or another continues.
     let is_passing = matches!(error.code, ErrorCode::Replan | ErrorCode::AccessChanged)
         || error.kind.as_deref() == Some(&ErrorKind::Superseded);
     if count == 0 || is_passing {
         return error;
     }
-    Error::new(ErrorCode::PartialWrite, partial_message(&error.message, count, author))
+    let cause = after_document(error.message, done_to, guard);
+    Error::new(ErrorCode::PartialWrite, partial_message(&cause, count, author))
 }

@@ -59,7 +59,7 @@ impl GroupRuntime {
         };
         match self.take_steps(&mut planner, has_patterns, deadline).await {
             Attempt::Done(Err(failure)) if failure.retry == Retry::Never && planner.changed() > 0 => {
-                Attempt::Done(Err(outcome::partial(failure, planner.changed())))
+                Attempt::Done(Err(planner.stopped_by(failure)))
             }
             attempt => attempt,
         }
@@ -126,7 +126,7 @@ impl GroupRuntime {
                     if failure.code == ErrorCode::ResourceInsufficient && planner.changed() > 0 =>
                 {
                     if has_waited_for_room {
-                        return Attempt::Done(Err(planner.stopped_by(failure)));
+                        return Attempt::Done(Err(Failure { retry: Retry::Never, ..failure }));
                     }
                     tokio::time::sleep_until(deadline.min(Instant::now() + HAND_OVER_TIME).into()).await;
                     planner.withdraw_step();
@@ -190,13 +190,15 @@ impl Planner {
         }
     }
 
-    /// Makes the refusal of a step the outcome of the write.
+    /// The outcome of a write that `failure` ends after it has changed documents.
     fn stopped_by(&self, failure: Failure) -> Failure {
         let message = match self {
-            Self::Searching(search) => search.with_job(|lookup| lookup.plan.with_position(failure.message)),
-            Self::Direct(_) => failure.message,
+            Self::Searching(search) if failure.code != ErrorCode::DatabasePartialWrite => {
+                search.with_job(|lookup| lookup.plan.with_position(failure.message))
+            }
+            _ => failure.message,
         };
-        Failure::new(failure.code, message, Retry::Never)
+        outcome::partial(Failure::new(failure.code, message, Retry::Never), self.changed())
     }
 }
 
@@ -315,8 +317,7 @@ mod tests {
         }
         let outcomes = Vec::from_iter(failures.iter().map(|failure| (failure.code.as_ref(), failure.retry)));
         assert_eq!(outcomes, [("DATABASE_PARTIAL_WRITE", Retry::Never), ("RESOURCE_INSUFFICIENT", Retry::Safe)]);
-        let start =
-            "the write stopped after changing 500 documents: cannot change the documents after _id 499: the disk";
+        let start = "the write stopped after changing 500 documents: the documents after _id 499 remain, and `$gt` selects those with that type of _id: the disk";
         assert!(failures[0].message.starts_with(start), "{}", failures[0]);
         let count = Op::Count { collection: "c".to_owned(), filter: bson::rawdoc! { "n": 1 } };
         assert_eq!(as_admin(&pair.near, count).await, OpReply::Counted { count: 500 });

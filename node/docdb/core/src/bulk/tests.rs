@@ -101,6 +101,7 @@ fn a_failure_after_the_check_is_partial_also_for_a_retry() {
     for part in [format!("changing {changed} documents"), format!("_id {LATE}:"), "operation 00000000000000ab".into()] {
         assert!(error.message.contains(&part), "{error}");
     }
+    assert!(error.message.contains(&format!("the documents after _id {} remain", changed - 1)), "{error}");
     assert_eq!(shop.write_once(to_cents(), name), Err(error));
     let repeated = Rehearsal { write: to_cents(), triggers: Vec::new(), name };
     assert_eq!(Rehearsed::try_from(shop.read(&Op::Rehearse(repeated.into())).unwrap()), Ok(Rehearsed::default()));

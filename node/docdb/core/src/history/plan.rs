@@ -367,7 +367,7 @@ fn check_reach(snapshot: &Snapshot<'_>, collection: &Collection, header: &Header
     let beyond = |what: String| {
         let since = bson::DateTime::from_millis(header.since_ms).try_to_rfc3339_string();
         Err(Error::invalid(format!(
-            "{what} the history of collection '{}', which begins at {}; a drop, a restore or a full disk begins it anew; check the selection with `yunbase db history`, or for older changes restore a copy with `yunbase backup restore --as NEW --at TIME` and export the documents from it",
+            "{what} the history of collection '{}', which begins at {}; a drop, a restore or a full disk begins it anew; check the selection with `yunbase db history`, or for older changes restore a copy with `yunbase backup restore --as NEW --at TIME`; a copy lacks the writes of all payments and refunds after its moment, so if you take documents from it, apply those writes again by hand",
             collection.name,
             since.unwrap_or_default(),
         )))

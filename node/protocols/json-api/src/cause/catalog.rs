@@ -11,9 +11,9 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("policy_line", "{cause}; to allow this, put {line} into `policy` of yunbase.json, and deploy"),
     // Bulk writes. The first four begin other messages.
     ("nothing_written", "nothing was written: {cause}"),
-    ("partial_write", "the write stopped after changing {count} documents; undo operation {operation} before you repeat it, or exclude those documents: {cause}"),
+    ("partial_write", "the write stopped after changing {count} documents; remove the cause and repeat it only for the remaining documents; operation {operation} can be undone only while the history lists it, and a full disk can delete the history: {cause}"),
     ("at_document", "cannot change the document with _id {id}: {cause}"),
-    ("after_document", "cannot change the documents after _id {id}: {cause}"),
+    ("after_document", "the documents after _id {id} remain, and `$gt` selects those with that type of _id: {cause}"),
     ("rename_trigger", "collection `{collection}` cannot be renamed, because trigger `{name}` of function `{function}` follows it; first deploy the trigger with the new name, or remove it"),
     ("collection_has_form", "collection `{collection}` cannot be renamed or dropped, because it has a form; remove the form first"),
     // Documents, collections and indexes.
@@ -33,7 +33,7 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("index_parallel_arrays", "index '{index}' cannot index parallel arrays: '{first}' and '{second}'; make one of them a single value"),
     ("geo_index_missing", "a query by distance needs a 2dsphere index on '{field}' that is ready, and collection '{collection}' has none; create one"),
     // History.
-    ("history_reach", "{what} the history of collection '{collection}', which begins at {since}; a drop, a restore or a full disk begins it anew; check the selection with `yunbase db history`, or for older changes restore a copy with `yunbase backup restore --as NEW --at TIME` and export the documents from it"),
+    ("history_reach", "{what} the history of collection '{collection}', which begins at {since}; a drop, a restore or a full disk begins it anew; check the selection with `yunbase db history`, or for older changes restore a copy with `yunbase backup restore --as NEW --at TIME`; a copy lacks the writes of all payments and refunds after its moment, so if you take documents from it, apply those writes again by hand"),
     ("history_collection_missing", "collection `{collection}` does not exist; if it was dropped, `yunbase db collection restore` brings it back with its history"),
     // Policies.
     ("callers_required", "`{function}` cannot lose its `callers`, because a push route or an order of the last 90 days names it; change the list instead"),
