@@ -102,7 +102,7 @@ mod tests {
 
     use bytes::Bytes;
     use rand::rngs::StdRng;
-    use rand::{RngCore, SeedableRng};
+    use rand::{Rng, SeedableRng};
 
     use super::*;
     use crate::{Chunk, StoreOptions, initialize_disk};

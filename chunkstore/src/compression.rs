@@ -112,7 +112,7 @@ pub(crate) fn decode(stored: Bytes, encoding: Encoding, plain_bytes: usize) -> R
 #[cfg(test)]
 mod tests {
     use rand::rngs::StdRng;
-    use rand::{RngCore, SeedableRng};
+    use rand::{Rng, SeedableRng};
 
     use super::*;
 

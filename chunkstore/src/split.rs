@@ -235,7 +235,7 @@ mod tests {
     use std::task::{Context, Poll};
 
     use rand::rngs::StdRng;
-    use rand::{Rng, RngCore, SeedableRng};
+    use rand::{Rng, RngExt, SeedableRng};
     use tokio::io::ReadBuf;
 
     use super::*;

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 
 use crate::error::{Detail, Error, ErrorKind};
 use crate::limits::{BACKOFF_MAX, BACKOFF_MIN};
@@ -124,7 +124,7 @@ fn is_authentication(code: &str) -> bool {
 /// together.
 ///
 /// Each endpoint is tried once without a pause: usually only one of them is in trouble.
-pub(crate) fn pause(attempt: u32, endpoints: usize, rng: &mut impl Rng) -> Duration {
+pub(crate) fn pause(attempt: u32, endpoints: usize, rng: &mut impl RngExt) -> Duration {
     let Some(round) = attempt.checked_sub(endpoints as u32) else {
         return Duration::ZERO;
     };

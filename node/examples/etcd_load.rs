@@ -15,7 +15,7 @@ use clap::{Parser, ValueEnum};
 use hdrhistogram::Histogram;
 use http::uri::PathAndQuery;
 use rand::rngs::SmallRng;
-use rand::{Rng, RngCore, SeedableRng};
+use rand::{Rng, RngExt, SeedableRng};
 use tokio::task::JoinSet;
 use tonic::client::Grpc;
 use tonic::transport::{Channel, Endpoint};
@@ -258,7 +258,7 @@ async fn main() -> anyhow::Result<()> {
     for seconds in [arguments.seconds, arguments.warmup_seconds] {
         ensure!((0.0..=86_400.0).contains(&seconds), "times must be between 0 and 86400 seconds");
     }
-    let mut rng = SmallRng::from_os_rng();
+    let mut rng: SmallRng = rand::make_rng();
     let shared = Arc::new(Shared::new(&arguments, &mut rng));
     let mut connections = Vec::new();
     for number in 0..arguments.connections.min(arguments.clients) as usize {

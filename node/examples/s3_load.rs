@@ -25,7 +25,7 @@ use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
 use rand::rngs::SmallRng;
-use rand::{Rng, RngCore, SeedableRng};
+use rand::{Rng, RngExt};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use tokio::task::JoinSet;
@@ -95,7 +95,7 @@ struct Noise {
 
 impl Noise {
     fn new(bytes: u64) -> Self {
-        Self { rng: SmallRng::from_os_rng(), left: bytes }
+        Self { rng: rand::make_rng(), left: bytes }
     }
 }
 
@@ -363,7 +363,7 @@ async fn main() -> anyhow::Result<()> {
             bucket: buckets[number % buckets.len()].clone(),
             object_bytes: arguments.object_bytes,
             objects: arguments.objects,
-            rng: SmallRng::from_os_rng(),
+            rng: rand::make_rng(),
         })
         .collect();
     let looked = || -> anyhow::Result<Usage> { Ok(usage(&arguments.pid)?) };

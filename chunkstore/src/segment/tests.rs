@@ -1,7 +1,7 @@
 //! Segment files: what their headers and records say, and that nothing else is ever taken for one.
 
 use rand::rngs::StdRng;
-use rand::{Rng, RngCore, SeedableRng};
+use rand::{Rng, RngExt, SeedableRng};
 
 use super::*;
 use crate::chunk::ChunkHash;

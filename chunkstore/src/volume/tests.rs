@@ -1,7 +1,7 @@
 //! One disk: what is committed is found again, whatever was cut off or damaged meanwhile.
 
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::compression::{Encoding, Payload};

@@ -150,7 +150,7 @@ async fn an_expired_session_that_certainly_did_nothing_is_replaced_silently() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_storm_of_cuts_loses_nothing_and_doubles_nothing() {
     use rand::rngs::StdRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
     let seed: u64 = rand::random();
     let mut rng = StdRng::seed_from_u64(seed);
     let fake = Fake::start(3).await;

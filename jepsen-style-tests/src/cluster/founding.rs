@@ -6,9 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use parking_lot::RwLock;
-use rand::SeedableRng as _;
 use rand::distr::{Alphanumeric, SampleString as _};
-use rand::rngs::StdRng;
 
 use super::error::{ClusterError, While as _};
 use super::namespace::{CLIENT, NODES_MAX, Namespace};
@@ -46,7 +44,7 @@ impl Cluster {
             Mode::Loopback => (None, None),
         };
         let cluster = Arc::new(Self {
-            secret_key: Alphanumeric.sample_string(&mut StdRng::from_os_rng(), 24),
+            secret_key: Alphanumeric.sample_string(&mut rand::rng(), 24),
             options,
             nodes: RwLock::default(),
             clients,

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use yunbase_consensus::{
     ApplyOptions, CompactionOptions, HostOptions, LogOptions, ProposalOptions, RaftOptions, SimFaults, SnapshotOptions,

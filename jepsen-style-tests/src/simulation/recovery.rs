@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use rand::Rng;
+use rand::RngExt;
 use tokio::time::Instant;
 use yunbase_consensus::{MembershipChange, NodeId};
 

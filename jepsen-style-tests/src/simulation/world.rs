@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use yunbase_consensus::{
     ClusterId, Group, GroupId, Host, HostOptions, LogEngine, MemoryDisk, NodeId, Peer, RaftRuntime, Role, SimNetwork,
 };

@@ -1,7 +1,7 @@
 //! `bank`: money moves between accounts in transactions; every read of all accounts finds the same total.
 
 use futures::future::BoxFuture;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use serde_json::json;
 use yunbase_client::bson::{Document, doc};

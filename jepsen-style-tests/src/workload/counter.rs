@@ -1,7 +1,7 @@
 //! `counter`: increments of one number; each read lies between what was acknowledged and what may have happened.
 
 use futures::future::BoxFuture;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use yunbase_client::bson::{Bson, Document, doc};
 use yunbase_client::{filter, update};

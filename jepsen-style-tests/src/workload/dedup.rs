@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use yunbase_client::bson::{Bson, Document, doc};
 use yunbase_client::{filter, update};

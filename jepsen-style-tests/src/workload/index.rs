@@ -2,7 +2,7 @@
 //! the same as a scan.
 
 use futures::future::BoxFuture;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use yunbase_client::bson::{Bson, Document, doc};
 use yunbase_client::{Collection, Index as Definition, filter, update};

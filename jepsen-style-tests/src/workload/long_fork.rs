@@ -1,7 +1,7 @@
 //! `long-fork`: single writes, and reads of a few keys by one query; no two reads disagree on which write came first.
 
 use futures::future::BoxFuture;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use yunbase_client::bson::{Bson, Document, doc};
 use yunbase_client::filter;

@@ -1,7 +1,7 @@
 //! `monotonic`: what a process reads of a number that only grows never goes back, whatever replica answers.
 
 use futures::future::BoxFuture;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use yunbase_client::bson::Document;
 use yunbase_client::{filter, update};

@@ -1,7 +1,7 @@
 //! `register`: read, write and compare-and-set of single documents; linearizable per key.
 
 use futures::future::BoxFuture;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use yunbase_client::bson::{Bson, Document, doc};
 use yunbase_client::{filter, update};

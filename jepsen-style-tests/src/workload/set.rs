@@ -1,7 +1,7 @@
 //! `set`: adds documents; none that was acknowledged may be missing at the end, on any node. Cheap, so it always tells.
 
 use futures::future::BoxFuture;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use yunbase_client::bson::{Bson, Document, doc};
 use yunbase_client::filter;

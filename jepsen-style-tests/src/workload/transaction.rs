@@ -2,7 +2,7 @@
 
 use futures::future::BoxFuture;
 
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 
 use super::{GENERATIONS_AT_THE_END, Place, Step};

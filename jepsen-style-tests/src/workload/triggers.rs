@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use yunbase_client::bson::{Document, doc};
 use yunbase_client::functions::{ChangeTrigger, FunctionConfig};

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use bson::{Document, doc};
 use rand::rngs::StdRng;
-use rand::{RngCore as _, SeedableRng as _};
+use rand::{Rng as _, SeedableRng as _};
 
 use crate::cluster::Cluster;
 use crate::s3_client::S3Client;

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use bson::{Document, doc};
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 

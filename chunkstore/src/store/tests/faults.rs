@@ -1,7 +1,7 @@
 //! Full disks, failing disks, and segments with garbage.
 
 use rand::rngs::StdRng;
-use rand::{Rng, RngCore, SeedableRng};
+use rand::{Rng, RngExt, SeedableRng};
 
 use super::*;
 use crate::disk::sim::Faults;

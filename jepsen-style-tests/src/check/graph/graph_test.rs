@@ -74,7 +74,7 @@ fn only_the_strictest_level_forbids_cycles_through_time() {
 #[test]
 fn real_time_is_reduced_and_not_less_than_it_was() {
     // Ends and begins by chance; the closure of the reduced edges must be the whole order.
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
     let mut random = rand::rngs::StdRng::seed_from_u64(3);
     for _ in 0..50 {
         let nodes: Vec<Node> = (0..12)

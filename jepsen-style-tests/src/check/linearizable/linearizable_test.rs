@@ -3,7 +3,7 @@
 use std::fmt;
 
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::super::testing::{anomaly, assert_names, assert_valid, history, orders, push, show};
 use super::super::{Checker as _, Validity, Verdict};

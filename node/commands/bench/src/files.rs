@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use futures::{StreamExt as _, TryStreamExt as _};
 use hdrhistogram::Histogram;
 use rand::rngs::SmallRng;
-use rand::{Rng, RngCore, SeedableRng};
+use rand::{Rng, RngExt};
 use serde_json::json;
 use tokio::io::{AsyncRead, ReadBuf};
 use tokio::task::JoinSet;
@@ -145,7 +145,7 @@ impl Plan {
                 file_bytes: self.file_bytes,
                 filled,
                 remembered: Vec::new(),
-                rng: SmallRng::from_os_rng(),
+                rng: rand::make_rng(),
                 is_put_next: true,
             })
             .collect();
@@ -318,7 +318,7 @@ struct Noise {
 
 impl Noise {
     fn new(bytes: u64) -> Self {
-        Self { rng: SmallRng::from_os_rng(), left: bytes }
+        Self { rng: rand::make_rng(), left: bytes }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Selects the document for each step, from a uniform distribution or one that favors popular documents.
 
-use rand::Rng;
+use rand::RngExt;
 
 /// YCSB's constant: about a fifth of the documents get four fifths of the steps.
 const THETA: f64 = 0.99;
@@ -30,7 +30,7 @@ pub(super) enum Chooser {
 }
 
 impl Chooser {
-    pub(super) fn choose(&self, rng: &mut impl Rng) -> u64 {
+    pub(super) fn choose(&self, rng: &mut impl RngExt) -> u64 {
         match self {
             Self::Uniform(count) => rng.random_range(0..*count),
             Self::Zipfian(zipfian) => mix(zipfian.rank(rng)) % zipfian.count,
@@ -58,7 +58,7 @@ impl Zipfian {
     }
 
     /// A rank: 0 is the most popular.
-    pub(super) fn rank(&self, rng: &mut impl Rng) -> u64 {
+    pub(super) fn rank(&self, rng: &mut impl RngExt) -> u64 {
         let u: f64 = rng.random();
         let scaled = u * self.zeta;
         if scaled < 1.0 {

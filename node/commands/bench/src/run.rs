@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use futures::stream::{self, StreamExt, TryStreamExt};
 use hdrhistogram::Histogram;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde_json::json;
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
@@ -91,7 +91,7 @@ impl Plan {
         connections: &[Client],
         collection: &str,
     ) -> Result<Report, CliError> {
-        let mut rng = SmallRng::from_os_rng();
+        let mut rng: SmallRng = rand::make_rng();
         let maker = Maker::new(self.workload, self.value_bytes, &mut rng);
         if self.records < self.workload.records_min() {
             return Err(CliError::usage("workload txn requires --records of at least 2"));

@@ -2,7 +2,7 @@
 
 use bson::{RawDocumentBuf, cstr};
 use bytes::Bytes;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use yunbase_cli::failure::CliError;
 use yunbase_client::bson::{Document, doc};
@@ -105,18 +105,18 @@ pub(super) struct Maker {
 }
 
 impl Maker {
-    pub(super) fn new(workload: Workload, value_bytes: usize, rng: &mut impl Rng) -> Self {
+    pub(super) fn new(workload: Workload, value_bytes: usize, rng: &mut impl RngExt) -> Self {
         let bytes = if workload.is_ycsb() { value_bytes.div_ceil(YCSB_FIELDS) } else { value_bytes };
         let value = |_| (0..bytes).map(|_| char::from(rng.random_range(b' '..=b'~'))).collect();
         Self { workload, values: (0..VALUES).map(value).collect() }
     }
 
-    fn value(&self, rng: &mut impl Rng) -> &str {
+    fn value(&self, rng: &mut impl RngExt) -> &str {
         &self.values[rng.random_range(0..VALUES)]
     }
 
     /// A document with this `_id`.
-    pub(super) fn document(&self, id: &str, rng: &mut impl Rng) -> Bytes {
+    pub(super) fn document(&self, id: &str, rng: &mut impl RngExt) -> Bytes {
         let mut document = RawDocumentBuf::new();
         document.append(cstr!("_id"), id);
         if self.workload.is_ycsb() {
@@ -133,7 +133,7 @@ impl Maker {
     }
 
     /// `{$set: {field: value}}` for one field at random.
-    fn update(&self, rng: &mut impl Rng) -> Bytes {
+    fn update(&self, rng: &mut impl RngExt) -> Bytes {
         let mut fields = RawDocumentBuf::new();
         fields.append(FIELD_NAMES[rng.random_range(0..YCSB_FIELDS)], self.value(rng));
         let mut update = RawDocumentBuf::new();

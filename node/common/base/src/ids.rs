@@ -1,7 +1,7 @@
 //! Generates request ids, and ids for documents that arrive without one.
 
 use bson::{RawDocument, RawDocumentBuf};
-use rand::RngCore;
+use rand::Rng;
 
 /// A new `_id`: 32 lower-case hex digits, as the original gives out.
 ///

@@ -1,7 +1,7 @@
 //! Bytes from outside never panic: whatever is sent is parsed, matched and encoded, or refused.
 
 use bson::{Bson, Document, RawDocument, doc};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use yunbase_docdb::filter::{Filter, FilterContext};
 use yunbase_docdb::projection::Projection;

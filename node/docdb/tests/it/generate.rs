@@ -10,7 +10,7 @@ use bson::spec::BinarySubtype;
 use bson::{Binary, Bson, DateTime, Document, RawBson, RawDocumentBuf, Regex, Timestamp};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 /// The generator of a test; the seed is in every failure message.
 pub(crate) fn rng(seed: u64) -> StdRng {

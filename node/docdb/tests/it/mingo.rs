@@ -9,7 +9,7 @@ mod oracle;
 use std::fmt::Write as _;
 
 use bson::{Bson, Document, doc};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use yunbase_docdb::Budget;
 use yunbase_docdb::expr::Expression;

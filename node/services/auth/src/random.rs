@@ -1,6 +1,6 @@
 //! The source of unguessable values. Tests can replace it to control the values.
 
-use rand::RngCore;
+use rand::Rng;
 
 /// Draws random bytes fit for secrets.
 pub trait Random: Send + Sync + 'static {

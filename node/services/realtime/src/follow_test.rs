@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bson::{Document, RawDocumentBuf, doc};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde_json::Value;
 use tokio::sync::oneshot;
 use yunbase_base::call::{EndUser, LoginType};

@@ -1,6 +1,6 @@
 //! What strangers, and holders of keys, send to the S3 port.
 
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 
 use super::{bytes, http};

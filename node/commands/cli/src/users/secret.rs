@@ -6,7 +6,7 @@
 use std::fmt::Display;
 use std::path::Path;
 
-use rand::Rng as _;
+use rand::RngExt as _;
 use yunbase_base::text;
 
 use crate::failure::CliError;

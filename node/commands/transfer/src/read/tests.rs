@@ -332,7 +332,7 @@ fn options_can_be_given_as_json() {
 #[test]
 fn random_bytes_never_panic() {
     use rand::rngs::StdRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
     let seed: u64 = rand::random();
     println!("seed {seed}");
     let mut rng = StdRng::seed_from_u64(seed);

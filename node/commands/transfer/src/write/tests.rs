@@ -8,7 +8,7 @@ use bson::{Binary, DateTime, doc};
 use clap::Parser;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::read::{self, Input, Place, inspect};

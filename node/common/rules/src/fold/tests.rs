@@ -2,7 +2,7 @@
 
 use bson::{Document, doc, rawdoc};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use yunbase_docdb_core::filter::{Filter, FilterContext};
 
 use super::*;

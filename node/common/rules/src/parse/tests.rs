@@ -128,7 +128,7 @@ fn limits_are_kept() {
 /// Nothing that is typed into a rule panics a node.
 #[test]
 fn garbage_is_refused_and_never_more() {
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
     const WORDS: [&str; 30] = [
         "doc", ".", "a", "auth", "openid", "==", "!=", "<", "(", ")", "[", "]", ",", "&&", "||", "!", "'x'", "`", "${",
         "}", "get", "1", "1.5", "-", " ", "in", "now", "null", "\\", "字",

@@ -4,7 +4,7 @@
 use bson::{Bson, Document, bson, doc};
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::advice::Advice;
 use crate::fixture::{COLLECTION, Fixture, aggregate_op, count_op, fields, find, find_op, raw};

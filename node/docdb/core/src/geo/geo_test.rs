@@ -135,7 +135,7 @@ fn what_is_no_geometry_is_refused_by_name() {
 #[test]
 fn cells_lose_nothing() {
     use rand::rngs::StdRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
     let mut random = StdRng::seed_from_u64(7);
     let mut met = 0;
     for _ in 0..20_000 {

@@ -2,7 +2,7 @@
 
 use bson::{Bson, Document, doc};
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::tests::{Report, Shop, insert, remove, undo_of, update};
 use super::*;

@@ -164,7 +164,7 @@ pub(super) fn take_back<'a>(
 mod tests {
     use bson::RawDocumentBuf;
     use rand::rngs::StdRng;
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
 
     use super::*;
     use crate::fixture::raw;

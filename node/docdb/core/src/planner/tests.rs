@@ -3,7 +3,7 @@
 use bson::{Bson, DateTime, Document, doc};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::*;
 use crate::executor;
@@ -289,7 +289,7 @@ fn filter(random: &mut StdRng, depth: u32) -> Document {
 }
 
 fn keys(random: &mut StdRng, count: usize) -> Document {
-    let fields: Vec<_> = FIELDS.choose_multiple(random, count).collect();
+    let fields: Vec<_> = FIELDS.sample(random, count).collect();
     let key = |field: &&str| ((*field).to_owned(), Bson::Int32(*[1, -1].choose(random).unwrap()));
     fields.into_iter().map(key).collect()
 }

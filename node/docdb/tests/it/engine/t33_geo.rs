@@ -2,7 +2,7 @@
 
 use bson::{Bson, Document, doc};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use yunbase_docdb::op::{FindOp, IndexOptions, Op, OpReply, UpdateOp};
 use yunbase_docdb::{ErrorCode, Result};
 

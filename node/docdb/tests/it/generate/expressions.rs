@@ -1,7 +1,7 @@
 //! Aggregation expressions and the documents that they suit.
 
 use bson::{Bson, Document, doc};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 

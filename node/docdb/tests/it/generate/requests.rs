@@ -1,7 +1,7 @@
 //! Documents of any shape, and filters, updates, sorts and projections that may or may not suit them.
 
 use bson::{Bson, DateTime, Document, Regex, doc};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 

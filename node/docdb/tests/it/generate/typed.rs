@@ -2,7 +2,7 @@
 //! would refuse tells nothing about an oracle that is more lenient.
 
 use bson::{Bson, Document, doc};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 

@@ -50,7 +50,7 @@ async fn no_due_time_runs_twice_or_is_lost_whoever_leads() {
     for seed in 0..8 {
         let bed = Fixture::new();
         let functions = Functions::new(seed, |_, random| {
-            use rand::Rng as _;
+            use rand::RngExt as _;
             let behaviour = match random.random_range(0..20) {
                 0 => Behaviour::NoWorker,
                 1 => Behaviour::Silent,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bson::{Document, doc};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use yunbase_base::call::{KeyDirectory, SecretKey};
 use yunbase_docdb_core::change_log::Retention;
 use yunbase_docdb_core::op::Op;

@@ -239,7 +239,7 @@ fn numbers_are_never_rounded_silently() {
 #[test]
 fn random_text_never_panics() {
     use rand::rngs::StdRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
     let tokens: Vec<&str> =
         "[ ] { } \" , : \\ \n / * 1 - e 茶 ObjectId( ) \"results\": \"data\": \"__collections__\": {}"
             .split(' ')

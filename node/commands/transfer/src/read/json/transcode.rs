@@ -338,7 +338,7 @@ mod tests {
     #[test]
     fn random_objects_are_the_same_either_way() {
         use rand::rngs::StdRng;
-        use rand::{Rng, SeedableRng};
+        use rand::{RngExt, SeedableRng};
         fn value(rng: &mut StdRng, depth: u32) -> String {
             const LEAVES: [&str; 14] = [
                 "18446744073709551617",

@@ -7,7 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use bson::{Bson, Document, doc};
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use zip::write::SimpleFileOptions;
 use zip::{ZipArchive, ZipWriter};
 

@@ -7,7 +7,7 @@ use bson::{Bson, DateTime, Document, doc};
 use bytes::Bytes;
 use clap::Parser;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::kinds::{as_double, same_number};
 use crate::read::tests::{Flags, Imported};
