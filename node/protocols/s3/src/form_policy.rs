@@ -6,8 +6,7 @@ use std::ops::RangeInclusive;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hmac::digest::KeyInit;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use s3s::post_policy::{PostPolicy, PostPolicyCondition};
 use s3s::{S3Error, S3Result, s3_error};
 use subtle::ConstantTimeEq as _;
@@ -95,8 +94,8 @@ async fn verify_signature(keyring: &Keyring, fields: &Fields, policy: &str) -> S
 }
 
 fn mac<M: Mac + KeyInit>(key: &[u8], message: &str) -> S3Result<Vec<u8>> {
-    let mac = <M as Mac>::new_from_slice(key)
-        .map_err(|_| s3_error!(InternalError, "the secret key cannot be used for signing"))?;
+    let mac =
+        M::new_from_slice(key).map_err(|_| s3_error!(InternalError, "the secret key cannot be used for signing"))?;
     Ok(mac.chain_update(message).finalize().into_bytes().to_vec())
 }
 

@@ -5,7 +5,7 @@
 //! been lost; each secret is derived from the previous one. An older token has been stolen, so the whole session ends.
 
 use bson::doc;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit as _, Mac};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq as _;

@@ -6,7 +6,7 @@
 use std::net::IpAddr;
 
 use bson::doc;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit as _, Mac};
 use sha2::Sha256;
 
 use crate::Auth;

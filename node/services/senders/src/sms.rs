@@ -1,7 +1,7 @@
 //! Sends a message through the SMS service of Tencent (TC3 signatures) or Aliyun (ACS3 signatures).
 
 use bytes::Bytes;
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use http::{Request, Uri, header};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Map, Value, json};

@@ -1,6 +1,6 @@
 //! The HMAC-SHA1 signature "v2" of `tcb-admin-node`. It is sent entirely in the body field `authorization`.
 
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit as _, Mac};
 use sha1::{Digest, Sha1};
 use yunbase_base::call::Failure;
 use yunbase_net::body::string_of;

@@ -1,7 +1,7 @@
 //! TC3-HMAC-SHA256, in the variant of the action protocol (named fields of the body are signed) and that of the Cloud API
 //! (the whole body is signed).
 
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit as _, Mac};
 use sha2::{Digest, Sha256};
 use yunbase_base::call::Failure;
 use yunbase_base::clock::utc_date;

@@ -195,7 +195,7 @@ fn session_tokens_match_no_key_yet() {
 
 #[test]
 fn the_cloud_api_flavour_covers_the_whole_body() {
-    use hmac::{Hmac, Mac};
+    use hmac::{Hmac, KeyInit as _, Mac};
     use sha2::{Digest, Sha256};
     let hmac = |key: &[u8], text: &str| {
         let mut mac = Hmac::<Sha256>::new_from_slice(key).unwrap();

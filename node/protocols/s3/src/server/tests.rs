@@ -12,7 +12,7 @@ use axum::http::{HeaderMap, Request, request};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::{Digest as _, Sha256};
 use tower::ServiceExt as _;
 use yunbase_base::call::{KeyDirectory, SecretKey};
