@@ -10,7 +10,7 @@ use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use parking_lot::RwLock;
+use parking_lot::RecursiveRwLock;
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{
     ColumnFamily, DB, DBRawIterator, FlushOptions, ReadOptions, ReadTier, Snapshot, WriteBatch as RocksBatch,
@@ -41,9 +41,9 @@ fn count_reads(count: usize) {
 /// A store in RocksDB.
 pub struct RocksStore {
     root: PathBuf,
-    // Readers and writers share the lock, only a restore takes it alone. Always `read_recursive`: code
+    // Readers and writers share the lock, only a restore takes it alone. It is recursive because code
     // under a view may come back for a point read while a restore waits.
-    open: RwLock<Open>,
+    open: RecursiveRwLock<Open>,
     documents: DocumentCache,
     // After the database, so that whoever counts the holders knows that it is closed.
     shared: RocksShared,
@@ -78,7 +78,7 @@ impl RocksStore {
             root: root.to_path_buf(),
             documents: DocumentCache::new(shared.documents.clone()),
             shared,
-            open: RwLock::new(Open::new(db, number)),
+            open: RecursiveRwLock::new(Open::new(db, number)),
         })
     }
 }
@@ -275,7 +275,7 @@ impl Cursor for RocksCursor<'_> {
 impl Store for RocksStore {
     fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
         count_reads(1);
-        let open = self.open.read_recursive();
+        let open = self.open.read();
         let read = || open.db.get_cf(column(&open.db, family)?, key).map_err(engine("read a key"));
         match family {
             Family::Docs => self.documents.get_or_read(self.documents.generation(), key, read),
@@ -286,7 +286,7 @@ impl Store for RocksStore {
     fn absent(&self, family: Family, mut keys: Vec<Vec<u8>>) -> StorageResult<Vec<Vec<u8>>> {
         count_reads(keys.len());
         keys.sort_unstable();
-        let open = self.open.read_recursive();
+        let open = self.open.read();
         let column = column(&open.db, family)?;
         let values = open.db.batched_multi_get_cf(column, &keys, true);
         let mut is_absent = Vec::with_capacity(keys.len());
@@ -299,7 +299,7 @@ impl Store for RocksStore {
     }
 
     fn with_view(&self, read: &mut dyn FnMut(&dyn View)) -> StorageResult<()> {
-        let open = self.open.read_recursive();
+        let open = self.open.read();
         let generation = self.documents.generation();
         let snapshot = open.db.snapshot();
         let mut at_snapshot = ReadOptions::default();
@@ -316,7 +316,7 @@ impl Store for RocksStore {
     }
 
     fn write(&self, batch: &WriteBatch) -> StorageResult<()> {
-        let open = self.open.read_recursive();
+        let open = self.open.read();
         // Its size is known well enough: growing it step by step would copy it several times.
         let changes = batch.changes.iter().flatten();
         let bytes = changes.map(|(key, value)| key.len() + value.as_ref().map_or(0, Vec::len) + 16).sum();
@@ -347,7 +347,7 @@ impl Store for RocksStore {
     }
 
     fn flush(&self) -> StorageResult<()> {
-        let open = self.open.read_recursive();
+        let open = self.open.read();
         let columns =
             Family::ALL.into_iter().map(|family| column(&open.db, family)).collect::<StorageResult<Vec<_>>>()?;
         let mut options = FlushOptions::default();
@@ -356,7 +356,7 @@ impl Store for RocksStore {
     }
 
     fn checkpoint(&self, into: &Path) -> StorageResult<()> {
-        let open = self.open.read_recursive();
+        let open = self.open.read();
         // RocksDB insists on making the folder itself.
         fs::remove_dir(into).map_err(|e| StorageError::io("remove the empty checkpoint directory", e))?;
         let checkpoint = Checkpoint::new(&open.db).map_err(engine("prepare a checkpoint"))?;
@@ -394,13 +394,13 @@ impl Store for RocksStore {
     }
 
     fn is_stuck(&self) -> bool {
-        let open = self.open.read_recursive();
+        let open = self.open.read();
         let is_set = |name: &str| matches!(open.db.property_int_value(name), Ok(Some(1..)));
         is_set("rocksdb.is-write-stopped") && is_set("rocksdb.background-errors")
     }
 
     fn size_bytes(&self) -> StorageResult<StoreSize> {
-        let open = self.open.read_recursive();
+        let open = self.open.read();
         Ok(StoreSize {
             disk_bytes: sum_property(&open.db, "rocksdb.total-sst-files-size")?,
             buffer_bytes: sum_property(&open.db, "rocksdb.cur-size-all-mem-tables")?,
@@ -408,7 +408,7 @@ impl Store for RocksStore {
     }
 
     fn reclaim(&self, is_short: bool) -> StorageResult<bool> {
-        let open = self.open.read_recursive();
+        let open = self.open.read();
         open.reclaimer.step(&open.db, is_short)
     }
 }

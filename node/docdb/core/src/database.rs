@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 
 use bson::RawDocumentBuf;
-use parking_lot::{Mutex, MutexGuard, RwLock};
+use parking_lot::{Mutex, MutexGuard, RecursiveRwLock};
 
 use crate::catalog::{Access, Catalog, Collection, IndexState};
 use crate::change_log::{self, Changes, ChangesError, Retention};
@@ -115,7 +115,7 @@ pub struct Database {
     /// The applying side. Held during an apply, so that there is one at a time.
     state: Mutex<State>,
     /// What readers see. Taken alone only while a batch that changes the catalog is written.
-    published: RwLock<Arc<Catalog>>,
+    published: RecursiveRwLock<Arc<Catalog>>,
     /// A batch could not be written: memory may be ahead of the store.
     is_poisoned: AtomicBool,
     is_restoring: AtomicBool,
@@ -132,7 +132,7 @@ impl Database {
     /// Opens the database that `store` holds; an empty store is an empty database.
     pub fn open(store: Box<dyn Store>, options: Options) -> StorageResult<Self> {
         let state = load(&*store, options)?;
-        let published = RwLock::new(Arc::clone(&state.catalog));
+        let published = RecursiveRwLock::new(Arc::clone(&state.catalog));
         Ok(Self {
             store,
             options,
@@ -299,7 +299,7 @@ impl Database {
     }
 
     pub(crate) fn catalog(&self) -> Arc<Catalog> {
-        Arc::clone(&self.published.read_recursive())
+        Arc::clone(&self.published.read())
     }
 
     /// Answers a reading operation from one consistent view. `now_ms` is the time that the query sees.
@@ -320,7 +320,7 @@ impl Database {
                 guard.check_version(&*self.collection(env, collection)?)?;
             }
             // The document may be missing only because the environment has just moved away.
-            self.published.read_recursive().residences.check(env)?;
+            self.published.read().residences.check(env)?;
             return answer;
         }
         self.with_snapshot(budget, now_ms, |snapshot| snapshot.read(env, op))
@@ -330,7 +330,7 @@ impl Database {
     pub fn document(&self, env: &str, collection: &str, id: &str) -> Result<Option<RawDocumentBuf>> {
         self.check_poison()?;
         let collection = {
-            let catalog = self.published.read_recursive();
+            let catalog = self.published.read();
             catalog.residences.check(env)?;
             catalog.get(env, collection).map(|found| found.id)
         };
@@ -339,12 +339,12 @@ impl Database {
         };
         let document = point_read::stored(&*self.store, collection, &encode_id(id.into())?);
         // The document may be missing only because the environment has just moved away.
-        self.published.read_recursive().residences.check(env)?;
+        self.published.read().residences.check(env)?;
         document
     }
 
     fn collection(&self, env: &str, name: &str) -> Result<Arc<Collection>> {
-        let catalog = self.published.read_recursive();
+        let catalog = self.published.read();
         Ok(Arc::clone(catalog.require(env, name)?))
     }
 
@@ -465,7 +465,7 @@ impl Database {
         self.check_poison()?;
         let (mut read, mut answer) = (Some(read), None);
         // Held until the view exists: a change of the catalog waits, so the two belong together.
-        let mut published = Some(self.published.read_recursive());
+        let mut published = Some(self.published.read());
         self.store.with_view(&mut |view| {
             if let (Some(read), Some(published)) = (read.take(), published.take()) {
                 let catalog = Arc::clone(&published);

@@ -60,8 +60,7 @@ impl Database {
         turn: usize,
         is_paused: &dyn Fn(&str) -> bool,
     ) -> Result<Vec<Vec<u8>>> {
-        let has_any =
-            self.published.read_recursive().all().any(|collection| expiry::indexes(collection).next().is_some());
+        let has_any = self.published.read().all().any(|collection| expiry::indexes(collection).next().is_some());
         if !has_any {
             return Ok(Vec::new());
         }
