@@ -19,7 +19,6 @@ const SHARDS: usize = 64;
 const DOCUMENT_BYTES_MAX: usize = 16 << 10;
 /// What the map and the allocator need for an entry.
 const ENTRY_OVERHEAD_BYTES: usize = 160;
-const TYPICAL_ENTRY_BYTES: usize = 1024;
 
 #[derive(PartialEq, Eq, Hash)]
 struct Key(u64, Box<[u8]>);
@@ -64,10 +63,7 @@ pub(crate) struct CacheMemory {
 impl CacheMemory {
     pub(crate) fn new(bytes: usize) -> Arc<Self> {
         let bytes = bytes / SHARDS;
-        let shard = |_| {
-            let entries = (bytes / TYPICAL_ENTRY_BYTES).max(1);
-            Mutex::new(Shard::with_weighter(entries, bytes as u64, Bytes))
-        };
+        let shard = |_| Mutex::new(Shard::with_weighter(bytes as u64, Bytes));
         Arc::new(Self {
             shards: (0..SHARDS).map(shard).collect(),
             hasher: RandomState::new(),
