@@ -11,7 +11,7 @@ mod tests;
 #[cfg(test)]
 pub(super) mod well_formed;
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::timeline::Timeline;
@@ -28,7 +28,7 @@ const LOGS_MAX: usize = 200;
 const PATH: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'_').remove(b'.');
 
 /// A page with the style that all pages share.
-pub(super) fn document(title: &str, body: &Markup, script: &str) -> String {
+pub(super) fn document(title: &str, body: &Html, script: &'static str) -> String {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -38,11 +38,11 @@ pub(super) fn document(title: &str, body: &Markup, script: &str) -> String {
                 meta name="color-scheme" content="light dark";
                 link rel="icon" href="data:,";
                 title { (title) }
-                style { (PreEscaped(include_str!("html/page.css"))) }
+                style { (Html::from_already_escaped_const(include_str!("html/page.css"))) }
             }
             body {
                 main { (body) }
-                @if !script.is_empty() { script { (PreEscaped(script)) } }
+                @if !script.is_empty() { script { (Html::from_already_escaped_const(script)) } }
             }
         }
     }
@@ -50,7 +50,7 @@ pub(super) fn document(title: &str, body: &Markup, script: &str) -> String {
 }
 
 /// A link to a file beside the page.
-pub(super) fn link(path: &str) -> Markup {
+pub(super) fn link(path: &str) -> Html {
     html! {
         a href={ "./" (utf8_percent_encode(path, PATH)) } { (text::clip(path, 120)) }
     }
@@ -104,13 +104,13 @@ pub(super) fn page(run: &Run) -> String {
         }
         (notes(run))
         (files(run))
-        script type="application/json" id="seconds" { (PreEscaped(seconds(run, &timeline))) }
+        script type="application/json" id="seconds" { (Html::from_already_escaped(seconds(run, &timeline))) }
     };
     let title = format!("{}: {}", verdict_word(run.verdict.validity).1, run.workload);
     document(&title, &body, include_str!("html/page.js"))
 }
 
-fn head(run: &Run) -> Markup {
+fn head(run: &Run) -> Html {
     let (class, word) = verdict_word(run.verdict.validity);
     let started = i64::try_from(run.started_unix_ms)
         .ok()
@@ -198,7 +198,7 @@ fn or_none(words: &[String]) -> String {
     }
 }
 
-fn figures(run: &Run, timeline: &Timeline) -> Markup {
+fn figures(run: &Run, timeline: &Timeline) -> Html {
     let figures = &run.availability;
     let time = |nanoseconds: Option<u64>| nanoseconds.map_or("–".to_owned(), text::time);
     let tiles = [
@@ -220,7 +220,7 @@ fn figures(run: &Run, timeline: &Timeline) -> Markup {
     }
 }
 
-fn notes(run: &Run) -> Markup {
+fn notes(run: &Run) -> Html {
     let notes: Vec<&String> = run.verdict.notes.iter().chain(&run.notes).collect();
     html! {
         @if !notes.is_empty() {
@@ -235,7 +235,7 @@ fn notes(run: &Run) -> Markup {
     }
 }
 
-fn files(run: &Run) -> Markup {
+fn files(run: &Run) -> Html {
     let files = [
         ("history.edn", "the history, for Elle and Knossos"),
         ("history.jsonl", "the same, a JSON object a line"),

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::{Deserialize, Serialize};
 
 use super::Run;
@@ -280,7 +280,7 @@ fn sentence(all: &Row<'_>) -> String {
     )
 }
 
-fn html_row(workload: &str, nemeses: &str, row: &Row<'_>) -> Markup {
+fn html_row(workload: &str, nemeses: &str, row: &Row<'_>) -> Html {
     html! {
         tr {
             th scope="row" { (workload) }

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::cycle;
 use crate::check::Anomaly;
@@ -55,7 +55,7 @@ impl<'h> Index<'h> {
 }
 
 /// All sections.
-pub(super) fn sections(anomalies: &[Anomaly], index: &Index<'_>) -> Markup {
+pub(super) fn sections(anomalies: &[Anomaly], index: &Index<'_>) -> Html {
     html! {
         @for (at, anomaly) in anomalies.iter().take(SECTIONS_MAX).enumerate() {
             article.anomaly aria-labelledby={ "anomaly-" (at + 1) } {
@@ -78,7 +78,7 @@ pub(super) fn sections(anomalies: &[Anomaly], index: &Index<'_>) -> Markup {
     }
 }
 
-fn events(anomaly: &Anomaly, index: &Index<'_>) -> Markup {
+fn events(anomaly: &Anomaly, index: &Index<'_>) -> Html {
     html! {
         div.scroll tabindex="0" role="region" aria-label="The events that show it" {
             table.cards.events role="table" {
@@ -102,7 +102,7 @@ fn events(anomaly: &Anomaly, index: &Index<'_>) -> Markup {
     }
 }
 
-fn row(number: u64, event: Option<&Event>) -> Markup {
+fn row(number: u64, event: Option<&Event>) -> Html {
     html! {
         tr role="row" {
             td.number role="cell" data-label="Event" { (number) }

@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::anomaly::Index;
 use crate::check::Anomaly;
@@ -47,7 +47,7 @@ struct Arrow {
 }
 
 /// The drawing.
-pub(super) fn graph(anomaly: &Anomaly, index: &Index<'_>) -> Markup {
+pub(super) fn graph(anomaly: &Anomaly, index: &Index<'_>) -> Html {
     let order = order(&anomaly.edges);
     let hidden = anomaly.edges.len().saturating_sub(EDGES_MAX);
     let mut nodes = place(anomaly, &order, index);
@@ -142,7 +142,7 @@ fn layout(nodes: &mut [Node]) -> usize {
     y
 }
 
-fn draw(arrow: &Arrow, node: &Node, nodes: &[Node], left: usize) -> Markup {
+fn draw(arrow: &Arrow, node: &Node, nodes: &[Node], left: usize) -> Html {
     let target = &nodes[arrow.to];
     let below = node.top + node.height;
     let (path, head, text_x) = match arrow.lane {

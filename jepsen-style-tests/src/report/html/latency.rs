@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::plot::{Frame, HEIGHT, WIDTH, short};
 use crate::history::{Kind, Operation};
@@ -29,7 +29,7 @@ const FAIL: &str = "fail";
 const INFO: &str = "info";
 
 /// The plot, with its legend.
-pub(super) fn plot(operations: &[Operation<'_>], timeline: &Timeline, faults: &[FaultRecord]) -> Markup {
+pub(super) fn plot(operations: &[Operation<'_>], timeline: &Timeline, faults: &[FaultRecord]) -> Html {
     let names = kinds(operations);
     let scale = Scale::of(operations);
     let frame = Frame {
@@ -155,7 +155,7 @@ fn line(timeline: &Timeline, frame: &Frame<'_>, scale: &Scale, percentile: impl 
 }
 
 /// The figures of the whole run, by kind.
-pub(super) fn table(timeline: &Timeline) -> Markup {
+pub(super) fn table(timeline: &Timeline) -> Html {
     let row = |latency: &Latency| {
         html! {
             tr {

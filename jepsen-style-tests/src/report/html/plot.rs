@@ -3,7 +3,7 @@
 //! Shapes are SVG that stretches with the page; all text is HTML put over it by percentage, so that it stays readable on
 //! a phone. Shapes are drawn in a box of [`WIDTH`] by [`HEIGHT`].
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::report::{FaultRecord, text};
 
@@ -39,7 +39,7 @@ pub(super) struct Frame<'r> {
 
 impl Frame<'_> {
     /// With data, which is SVG.
-    pub(super) fn draw(&self, shapes: &Markup) -> Markup {
+    pub(super) fn draw(&self, shapes: &Html) -> Html {
         let lanes = lanes(self.faults, self.end_ns / LABELS_MAX);
         let rows = lanes.iter().map(|lane| lane + 1).max().unwrap_or(0);
         html! {

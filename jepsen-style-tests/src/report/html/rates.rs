@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::plot::{Frame, HEIGHT, short};
 use crate::report::availability::Counts;
@@ -16,7 +16,7 @@ const STEPS_MAX: usize = 400;
 const TICKS: f64 = 4.0;
 
 /// The plot, with its legend.
-pub(super) fn plot(timeline: &Timeline, faults: &[FaultRecord]) -> Markup {
+pub(super) fn plot(timeline: &Timeline, faults: &[FaultRecord]) -> Html {
     let steps = steps(timeline);
     let highest = steps.iter().map(|step| step.rates.iter().sum::<f64>()).fold(1.0, f64::max);
     let tick = round_up(highest / TICKS);

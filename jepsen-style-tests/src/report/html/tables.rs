@@ -1,6 +1,6 @@
 //! What each fault cost: a table, with what came too late marked in words and colour.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::report::availability::{FAILOVER_LIMIT_NS, FaultAvailability, RECOVERY_LIMIT_NS, Wait};
 use crate::report::{FaultRecord, Run, text};
@@ -12,7 +12,7 @@ const ROWS_MAX: usize = 1_000;
 const LETTERS_MAX: usize = 400;
 
 /// The table of faults.
-pub(super) fn faults(run: &Run) -> Markup {
+pub(super) fn faults(run: &Run) -> Html {
     let rows = run.faults.iter().zip(&run.availability.faults);
     html! {
         @if run.faults.is_empty() {
@@ -47,7 +47,7 @@ pub(super) fn faults(run: &Run) -> Markup {
     }
 }
 
-fn row(number: usize, record: &FaultRecord, fault: &FaultAvailability) -> Markup {
+fn row(number: usize, record: &FaultRecord, fault: &FaultAvailability) -> Html {
     let failover = match fault.leader_death || fault.masked {
         true => judged(fault.fails_over_late(), fault.alone),
         false => "",
@@ -88,13 +88,13 @@ fn judged(is_late: bool, alone: bool) -> &'static str {
     }
 }
 
-fn late(class: &str) -> Markup {
+fn late(class: &str) -> Html {
     html! {
         @if class == "late" { " " span.word { "too long" } }
     }
 }
 
-fn wait(wait: Wait) -> Markup {
+fn wait(wait: Wait) -> Html {
     html! {
         @match wait {
             Wait::Took(nanoseconds) => (text::time(nanoseconds)),
