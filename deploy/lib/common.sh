@@ -126,6 +126,15 @@ install_tool() {
   rm -rf "$tools/target"
 }
 
+# Installs a Rust release and components with rustup unless they are there, and prints its folder: rust_toolchain VERSION COMPONENT ...
+rust_toolchain() {
+  command -v rustup >/dev/null || fail "Rust $1 is installed with rustup, which is missing; put it on PATH"
+  RUSTUP_AUTO_INSTALL=0 rustup which --toolchain "$1" rustc &>/dev/null ||
+    rustup toolchain install "$1" --profile minimal --no-self-update >&2 || fail "rustup could not install Rust $1; see its output above"
+  rustup --quiet component add --toolchain "$@" >&2 || fail "rustup could not add ${*:2} to Rust $1; see its output above"
+  rustup run "$1" rustc --print sysroot
+}
+
 # Puts cargo-deny on PATH. Pinned, so that a new release does not change what the check means.
 ensure_cargo_deny() {
   command -v cargo-deny >/dev/null || install_tool cargo-deny 0.19.0
