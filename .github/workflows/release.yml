@@ -14,7 +14,7 @@ defaults:
     shell: bash
 
 env:
-  RUSTUP_TOOLCHAIN: 1.92.0
+  RUSTUP_TOOLCHAIN: 1.100.1
   CARGO_INCREMENTAL: "0"
 
 jobs:
@@ -26,8 +26,8 @@ jobs:
           - { platform: linux-arm64, runner: ubuntu-24.04-arm }
     runs-on: ${{ matrix.runner }}
     container:
-      # The scripts install Debian 12's packages. The compilers for glibc 2.28 come from conda-forge.
-      image: rust:1.92.0-bookworm
+      # The scripts install Debian 12's packages. The C and C++ compilers for glibc 2.28 come from conda-forge.
+      image: rust:1.100.1-bookworm
       # The load that records the profile calls functions, whose sandbox needs namespaces.
       options: --privileged
     timeout-minutes: 240
