@@ -5,12 +5,13 @@
 
 mod dialects;
 
+use std::borrow::Cow;
 use std::ops::Range;
 use std::thread;
 
 use oxc_allocator::Allocator;
 use oxc_ast::AstKind;
-use oxc_ast::ast::{Expression, Program, Statement};
+use oxc_ast::ast::{Expression, Program, PropertyKey, Statement, StringLiteral};
 use oxc_ast_visit::Visit;
 use oxc_parser::{ParseOptions, Parser, ParserReturn};
 use oxc_semantic::SemanticBuilder;
@@ -97,8 +98,8 @@ impl Script {
     pub(crate) fn early_error(&self) -> Option<Unreadable> {
         let first = self.read_parsed(|parsed| {
             let checked = SemanticBuilder::new().with_check_syntax_error(true).build(&parsed.program);
-            let errors = parsed.errors.iter().chain(&checked.errors).map(|error| {
-                let offsets = error.labels.iter().flatten().map(|label| label.offset());
+            let errors = parsed.diagnostics.errors().chain(checked.diagnostics.errors()).map(|error| {
+                let offsets = error.labels.iter().map(|label| label.offset() as usize);
                 Unreadable { offset: offsets.max().unwrap_or(0), reason: error.message.to_string() }
             });
             errors.min_by_key(|error| error.offset)
@@ -130,11 +131,11 @@ impl Script {
         let options = ParseOptions { allow_return_outside_function: true, ..ParseOptions::default() };
         let parser = Parser::new(&allocator, &self.code, self.language);
         let parsed = parser.with_options(options).parse();
-        if parsed.panicked {
-            let error = parsed.errors.last();
-            let labels = error.and_then(|error| error.labels.as_ref()?.first());
+        if parsed.fatal_error {
+            let error = parsed.diagnostics.last();
+            let label = error.and_then(|error| error.labels.first());
             return Err(Unreadable {
-                offset: labels.map_or(0, |label| label.offset()),
+                offset: label.map_or(0, |label| label.offset() as usize),
                 reason: error.map_or("syntax error", |error| &error.message).to_owned(),
             });
         }
@@ -170,12 +171,31 @@ pub(crate) fn range(node: &impl GetSpan) -> Range<usize> {
     node.span().start as usize..node.span().end as usize
 }
 
-/// The value of a string literal, or of a template literal without substitutions.
+/// The value of a string literal, or of a template literal without substitutions. `None` if it has a lone surrogate.
 pub(crate) fn string<'a>(expression: &Expression<'a>) -> Option<&'a str> {
     match expression.get_inner_expression() {
-        Expression::StringLiteral(literal) => Some(literal.value.as_str()),
-        Expression::TemplateLiteral(literal) => Some(literal.single_quasi()?.as_str()),
+        Expression::StringLiteral(literal) => literal.value.as_str(),
+        Expression::TemplateLiteral(literal) => literal.single_quasi()?.as_str(),
         _ => None,
+    }
+}
+
+/// The value of a string literal, with a printable substitute for each lone surrogate.
+pub(crate) fn lossy<'a>(literal: &StringLiteral<'a>) -> Cow<'a, str> {
+    literal.value.as_str().map_or_else(|| Cow::Owned(literal.value.display().to_string()), Cow::Borrowed)
+}
+
+/// The name of a member, if it is known without running the code.
+pub(crate) fn key_name<'a>(key: &PropertyKey<'a>) -> Option<Cow<'a, str>> {
+    key.static_name()?.into_cow_str()
+}
+
+/// Whether `node` is the member `name` of an object literal: a value, a method or an accessor.
+pub(crate) fn is_member(node: AstKind<'_>, name: &str) -> bool {
+    match node {
+        AstKind::ObjectProperty(it) => it.key.is_specific_static_name(name),
+        AstKind::ObjectMethodProperty(it) => it.key.is_specific_static_name(name),
+        _ => false,
     }
 }
 
@@ -183,7 +203,7 @@ pub(crate) fn string<'a>(expression: &Expression<'a>) -> Option<&'a str> {
 pub(crate) fn last_name<'a>(expression: &Expression<'a>) -> Option<&'a str> {
     match expression.get_inner_expression() {
         Expression::Identifier(variable) => Some(variable.name.as_str()),
-        other => other.get_member_expr()?.static_property_name(),
+        other => other.get_member_expr()?.static_property_name()?.as_str(),
     }
 }
 

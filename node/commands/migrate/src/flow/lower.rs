@@ -8,18 +8,19 @@ mod patterns;
 use std::collections::HashMap;
 
 use oxc_ast::ast::{
-    BindingIdentifier, BlockStatement, Class, Declaration, ExportAllDeclaration, ExportDefaultDeclaration,
-    ExportDefaultDeclarationKind, ExportNamedDeclaration, Expression, ForInStatement, ForOfStatement, Function,
-    IdentifierReference, IfStatement, ImportDeclaration, ImportDeclarationSpecifier, JSXExpressionContainer,
-    ModuleExportName, Program, ReturnStatement, SwitchCase, TSEnumDeclaration, TSExportAssignment,
-    TSImportEqualsDeclaration, TSModuleReference, TSType, VariableDeclarator,
+    BindingIdentifier, BlockStatement, Class, Declaration, ExportAllDeclaration, ExportDeclaration,
+    ExportDefaultDeclaration, ExportDefaultDeclarationKind, ExportFromDeclaration, ExportNamedDeclaration, Expression,
+    ForInStatement, ForOfStatement, Function, IdentifierReference, IfStatement, ImportDeclaration,
+    ImportDeclarationSpecifier, JSXExpressionContainer, ModuleExportName, Program, ReturnStatement, SwitchCase,
+    TSEnumDeclaration, TSExportAssignment, TSImportEqualsDeclaration, TSInterfaceHeritage, TSModuleReference, TSType,
+    VariableDeclarator,
 };
 use oxc_ast_visit::{Visit, walk};
 use oxc_semantic::{ScopeFlags, Scoping, SemanticBuilder, SymbolId};
 
 use super::graph::{NOTHING, UNKNOWN, WINDOW};
 use super::{FileId, Flow, MANAGER_SDK, Node, Resolver, Rule, Value};
-use crate::script::range;
+use crate::script::{lossy, range};
 use crate::web::is_wrapper;
 
 struct Lowering<'l> {
@@ -168,6 +169,8 @@ impl<'a> Visit<'a> for Lowering<'_> {
 
     fn visit_ts_type(&mut self, _: &TSType<'a>) {}
 
+    fn visit_ts_interface_heritage(&mut self, _: &TSInterfaceHeritage<'a>) {}
+
     fn visit_block_statement(&mut self, it: &BlockStatement<'a>) {
         let outer = std::mem::replace(&mut self.context.block_end, range(it).end);
         walk::walk_block_statement(self, it);
@@ -226,7 +229,7 @@ impl<'a> Visit<'a> for Lowering<'_> {
         for member in &it.body.members {
             let value = member.initializer.as_ref();
             let value = value.map_or(UNKNOWN, |value| self.expression(value));
-            let name = self.flow.name(&member.id.static_name());
+            let name = self.flow.name(&member.id.static_name().display().to_string());
             self.flow.set(object, name, value);
         }
         let object = self.flow.constant(Value::Object(object));
@@ -234,7 +237,7 @@ impl<'a> Visit<'a> for Lowering<'_> {
     }
 
     fn visit_import_declaration(&mut self, it: &ImportDeclaration<'a>) {
-        let module = self.import(&it.source.value);
+        let module = self.import(&lossy(&it.source));
         for specifier in it.specifiers.iter().flatten() {
             let value = match specifier {
                 ImportDeclarationSpecifier::ImportSpecifier(named) => self.imported(module, &named.imported.name()),
@@ -247,31 +250,38 @@ impl<'a> Visit<'a> for Lowering<'_> {
 
     fn visit_ts_import_equals_declaration(&mut self, it: &TSImportEqualsDeclaration<'a>) {
         if let TSModuleReference::ExternalModuleReference(module) = &it.module_reference {
-            let (exports, _) = self.import(&module.expression.value);
+            let (exports, _) = self.import(&lossy(&module.expression));
             self.declare(&it.id, exports);
         }
     }
 
-    fn visit_export_named_declaration(&mut self, it: &ExportNamedDeclaration<'a>) {
-        if let Some(declaration) = &it.declaration {
-            self.visit_declaration(declaration);
-            let mut names = Vec::from_iter(declaration.id());
-            if let Declaration::VariableDeclaration(variables) = declaration {
-                let patterns = variables.declarations.iter().map(|variable| &variable.id);
-                names.extend(patterns.flat_map(|pattern| pattern.get_binding_identifiers()));
-            }
-            for name in names {
-                let value = name.symbol_id.get().map_or(UNKNOWN, |id| self.variable(id));
-                self.export(&name.name, value);
-            }
+    fn visit_export_declaration(&mut self, it: &ExportDeclaration<'a>) {
+        self.visit_declaration(&it.declaration);
+        let mut names = Vec::from_iter(it.declaration.id());
+        if let Declaration::VariableDeclaration(variables) = &it.declaration {
+            let patterns = variables.declarations.iter().map(|variable| &variable.id);
+            names.extend(patterns.flat_map(|pattern| pattern.get_binding_identifiers()));
         }
-        let module = it.source.as_ref().map(|source| self.import(&source.value));
+        for name in names {
+            let value = name.symbol_id.get().map_or(UNKNOWN, |id| self.variable(id));
+            self.export(&name.name, value);
+        }
+    }
+
+    fn visit_export_named_declaration(&mut self, it: &ExportNamedDeclaration<'a>) {
         for specifier in &it.specifiers {
-            let value = match (module, &specifier.local) {
-                (Some(module), local) => self.imported(module, &local.name()),
-                (None, ModuleExportName::IdentifierReference(local)) => self.identifier(local),
-                (None, _) => UNKNOWN,
+            let value = match &specifier.local {
+                ModuleExportName::IdentifierReference(local) => self.identifier(local),
+                _ => UNKNOWN,
             };
+            self.export(&specifier.exported.name(), value);
+        }
+    }
+
+    fn visit_export_from_declaration(&mut self, it: &ExportFromDeclaration<'a>) {
+        let module = self.import(&lossy(&it.source));
+        for specifier in &it.specifiers {
+            let value = self.imported(module, &specifier.local.name());
             self.export(&specifier.exported.name(), value);
         }
     }
@@ -286,7 +296,7 @@ impl<'a> Visit<'a> for Lowering<'_> {
     }
 
     fn visit_export_all_declaration(&mut self, it: &ExportAllDeclaration<'a>) {
-        let (exports, _) = self.import(&it.source.value);
+        let (exports, _) = self.import(&lossy(&it.source));
         match &it.exported {
             Some(name) => self.export(&name.name(), exports),
             None => self.flow.spread(exports, self.flow.modules[self.flow.file].exports),

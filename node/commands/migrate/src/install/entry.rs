@@ -93,11 +93,10 @@ impl Entry {
     fn note_top_level(&mut self, program: &Program<'_>) {
         for statement in &program.body {
             match statement {
-                Statement::ImportDeclaration(_) | Statement::ExportAllDeclaration(_) => {
+                Statement::ImportDeclaration(_)
+                | Statement::ExportAllDeclaration(_)
+                | Statement::ExportFromDeclaration(_) => {
                     self.has_static_import = true;
-                }
-                Statement::ExportNamedDeclaration(export) => {
-                    self.has_static_import |= export.source.is_some();
                 }
                 Statement::ExpressionStatement(whole) => {
                     let calls = self.calls.iter_mut();
@@ -132,8 +131,9 @@ impl<'a> Visit<'a> for Entry {
     fn enter_node(&mut self, kind: AstKind<'a>) {
         match kind {
             AstKind::StringLiteral(literal) => {
-                self.names_client |= is_module(&literal.value, CLIENT);
-                self.names_setup |= is_module(&literal.value, SETUP);
+                let text = script::lossy(literal);
+                self.names_client |= is_module(&text, CLIENT);
+                self.names_setup |= is_module(&text, SETUP);
             }
             AstKind::CallExpression(call) => self.calls.extend(read_call(call)),
             _ => {}
@@ -162,7 +162,7 @@ fn read_call(it: &CallExpression<'_>) -> Option<Call> {
     let call = Call {
         range: range(it),
         is_named_install,
-        is_on_require: is_named_install && required.is_some_and(|it| is_module(&it.value, CLIENT)),
+        is_on_require: is_named_install && required.is_some_and(|it| is_module(&script::lossy(it), CLIENT)),
         argument: options.map(range),
         members: members.map(read_member).collect(),
         movable: None,
@@ -171,9 +171,8 @@ fn read_call(it: &CallExpression<'_>) -> Option<Call> {
 }
 
 fn read_member(it: &ObjectPropertyKind<'_>) -> Member {
-    let property = it.as_property();
-    let name = property.and_then(|property| property.key.static_name());
-    let value = property.map(|property| &property.value);
+    let name = it.key().and_then(script::key_name);
+    let value = it.as_property().map(|property| &property.value);
     let strings = value.and_then(|value| match value {
         Expression::ArrayExpression(array) => {
             let items = array.elements.iter();

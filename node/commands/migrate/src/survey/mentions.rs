@@ -171,7 +171,7 @@ impl<'a> Visit<'a> for Reader<'_, '_> {
             unsupported::in_script_manifest(node, self.kind, &mut self.report);
         }
         match node {
-            AstKind::StringLiteral(it) => self.note_string(&it.value, range(it).start),
+            AstKind::StringLiteral(it) => self.note_string(&script::lossy(it), range(it).start),
             AstKind::TemplateElement(it) => self.note_string(&it.value.raw, range(it).start),
             AstKind::IdentifierReference(it) => self.note_service(&it.name),
             AstKind::StaticMemberExpression(it) => {
@@ -187,17 +187,17 @@ impl<'a> Visit<'a> for Reader<'_, '_> {
                 }
                 (BindingPattern::ObjectPattern(pattern), Some(object)) => {
                     for property in &pattern.properties {
-                        self.note_variable(object, property.key.static_name().as_deref());
+                        self.note_variable(object, script::key_name(&property.key).as_deref());
                     }
                 }
                 _ => {}
             },
             AstKind::ObjectProperty(it) => {
-                self.note_assignment(it.key.static_name().as_deref(), &it.value);
+                self.note_assignment(script::key_name(&it.key).as_deref(), &it.value);
             }
             AstKind::PropertyDefinition(it) => {
                 if let Some(value) = &it.value {
-                    self.note_assignment(it.key.static_name().as_deref(), value);
+                    self.note_assignment(script::key_name(&it.key).as_deref(), value);
                 }
             }
             AstKind::AssignmentExpression(it) => {

@@ -73,6 +73,9 @@ impl EventReads {
             AstKind::ObjectProperty(it) if it.key.is_specific_static_name("main") => {
                 self.note_main(&it.value);
             }
+            AstKind::ObjectMethodProperty(it) if it.key.is_specific_static_name("main") => {
+                self.note_parameters(&it.value.params);
+            }
             AstKind::Function(it) if it.id.as_ref().is_some_and(|id| id.name.as_str() == "main") => {
                 self.note_parameters(&it.params);
             }
@@ -124,7 +127,7 @@ impl EventReads {
     fn note_pattern(&mut self, pattern: &BindingPattern<'_>) {
         if let BindingPattern::ObjectPattern(pattern) = pattern {
             for property in &pattern.properties {
-                let name = property.key.static_name();
+                let name = script::key_name(&property.key);
                 self.members.extend(name.map(|name| (name.into_owned(), range(property).start)));
             }
         }
@@ -247,6 +250,7 @@ mod tests {
             "exports.main = function (e) {\nconst { out_trade_no: id } = e || {} }",
             "exports.main = ({\nout_trade_no }) => 1",
             "export function main(notice) {\nnotice['out_trade_no'] }",
+            "module.exports = { main(notice) {\nnotice.out_trade_no } }",
         ] {
             assert_eq!(advice("unifiedOrder", code), ["2 out_trade_no -> outTradeNo"], "{code}");
         }

@@ -61,8 +61,9 @@ impl Signs {
     pub(super) fn note(&mut self, node: AstKind<'_>) {
         match node {
             AstKind::StringLiteral(it) => {
-                self.note_event(&it.value);
-                self.note_url(&it.value);
+                let text = script::lossy(it);
+                self.note_event(&text);
+                self.note_url(&text);
             }
             AstKind::TemplateElement(it) => self.note_url(&it.value.raw),
             AstKind::IdentifierName(it) => self.note_event(&it.name),
@@ -74,7 +75,7 @@ impl Signs {
                 self.note_read(owner_name(&it.object), name);
             }
             AstKind::BindingProperty(it) => {
-                let name = it.key.static_name().unwrap_or_default();
+                let name = script::key_name(&it.key).unwrap_or_default();
                 self.note_read("", &name);
                 self.note_pattern(&name, &it.value);
             }
@@ -97,7 +98,7 @@ impl Signs {
 
     fn note_pattern(&mut self, owner: &str, pattern: &BindingPattern<'_>) {
         if let BindingPattern::ObjectPattern(pattern) = pattern {
-            for name in pattern.properties.iter().filter_map(|it| it.key.static_name()) {
+            for name in pattern.properties.iter().filter_map(|it| script::key_name(&it.key)) {
                 self.note_read(owner, &name);
             }
         }

@@ -80,7 +80,7 @@ pub(super) fn in_library(text: &str, report: &mut Reporter<'_>) {
 pub(super) fn in_code(node: AstKind<'_>, kind: Kind, report: &mut Reporter<'_>) {
     match node {
         AstKind::StaticMemberExpression(member) => in_member(member, report),
-        AstKind::ObjectProperty(property) if property.key.is_specific_static_name("resourceAppid") => {
+        _ if script::is_member(node, "resourceAppid") => {
             let message = match kind {
                 Kind::Web => text!(
                     "WeChat's Web SDK reaches only the vendor's cloud; use @cloudbase/js-sdk, and run this command again",
@@ -91,7 +91,7 @@ pub(super) fn in_code(node: AstKind<'_>, kind: Kind, report: &mut Reporter<'_>) 
                     "此处使用了其他小程序的环境；请一并迁移该环境，并在其中配置两个 AppID"
                 ),
             };
-            report.add(range(property).start, "shared-environment", message);
+            report.add(range(&node).start, "shared-environment", message);
         }
         AstKind::NumericLiteral(it) if it.raw.is_some_and(|raw| raw.as_str() == VENDOR_MERCHANT) => {
             report.add(range(it).start, "merchant", MERCHANT);
@@ -112,15 +112,14 @@ pub(super) fn in_code(node: AstKind<'_>, kind: Kind, report: &mut Reporter<'_>) 
 }
 
 pub(super) fn in_app(node: AstKind<'_>, report: &mut Reporter<'_>) {
-    if let AstKind::ObjectProperty(property) = node
-        && property.key.is_specific_static_name("throwOnNotFound")
-        && !matches!(&property.value, Expression::BooleanLiteral(it) if it.value)
+    let is_true = |value: &Expression<'_>| matches!(value, Expression::BooleanLiteral(it) if it.value);
+    if script::is_member(node, "throwOnNotFound") && !matches!(node, AstKind::ObjectProperty(it) if is_true(&it.value))
     {
         let message = text!(
             "with `throwOnNotFound: false`, `doc(id).get()` returns null for a missing document, while WeChat's own client may ignore the option and fail; remove it if pages handle a missing document in `catch` or `fail`",
             "设置 `throwOnNotFound: false` 后，文档不存在时 `doc(id).get()` 会返回 null，而微信原生的客户端可能忽略该选项并报错；如果页面是在 `catch` 或 `fail` 中处理文档不存在的情况，请删除该选项"
         );
-        report.add(range(property).start, "option", message);
+        report.add(range(&node).start, "option", message);
     }
 }
 
@@ -301,7 +300,7 @@ pub(super) fn in_script_manifest(node: AstKind<'_>, kind: Kind, report: &mut Rep
     let AstKind::ObjectProperty(property) = node else {
         return;
     };
-    match (property.key.static_name().as_deref(), &property.value) {
+    match (script::key_name(&property.key).as_deref(), &property.value) {
         (Some("plugins"), Expression::ObjectExpression(plugins)) if !plugins.properties.is_empty() => {
             report.add(range(property).start, "plugin", PLUGIN);
         }

@@ -135,7 +135,7 @@ impl Finder<'_> {
             }
             other => {
                 let member = other.get_member_expr()?;
-                self.member(member.object(), member.static_property_name()?)
+                self.member(member.object(), member.static_property_name()?.as_str()?)
             }
         }
     }
@@ -164,7 +164,7 @@ impl Finder<'_> {
             BindingPattern::ObjectPattern(pattern) => {
                 for property in &pattern.properties {
                     if let BindingPattern::BindingIdentifier(name) = &property.value {
-                        let key = property.key.static_name().unwrap_or_default();
+                        let key = script::key_name(&property.key).unwrap_or_default();
                         self.declare(name, self.member(value, &key));
                     }
                 }
@@ -209,8 +209,8 @@ impl Finder<'_> {
 fn resembles_sdk(object: &Expression<'_>, options: &Argument<'_>) -> bool {
     let names_env = match options {
         Argument::ObjectExpression(options) => {
-            let mut members = options.properties.iter().filter_map(|it| it.as_property());
-            members.any(|member| member.key.is_specific_static_name("env"))
+            let mut keys = options.properties.iter().filter_map(|it| it.key());
+            keys.any(|key| key.is_specific_static_name("env"))
         }
         _ => false,
     };
@@ -225,7 +225,7 @@ impl<'a> Visit<'a> for Finder<'_> {
             }
             AstKind::ImportDeclaration(it) => {
                 for specifier in it.specifiers.iter().flatten() {
-                    self.declare(specifier.local(), Origin::of_import(&it.source.value));
+                    self.declare(specifier.local(), Origin::of_import(&script::lossy(&it.source)));
                 }
             }
             AstKind::VariableDeclaration(it) => {

@@ -70,7 +70,7 @@ pub(super) fn visit(code: &str, source_type: SourceType, visitor: &mut (impl for
         let options = ParseOptions { allow_return_outside_function: true, ..ParseOptions::default() };
         let parsed = Parser::new(&allocator, code, source_type).with_options(options).parse();
         visitor.visit_program(&parsed.program);
-        !parsed.panicked
+        !parsed.fatal_error
     };
     thread::scope(|scope| {
         let parsing = thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, parse);
@@ -84,29 +84,30 @@ impl<'a> Visit<'a> for Found {
     fn enter_node(&mut self, node: AstKind<'a>) {
         self.0 |= match node {
             AstKind::ExportSpecifier(export) => export.exported.name() == MAIN,
-            AstKind::ExportNamedDeclaration(export) => match &export.declaration {
-                Some(Declaration::VariableDeclaration(list)) => list
+            AstKind::ExportDeclaration(export) => match &export.declaration {
+                Declaration::VariableDeclaration(list) => list
                     .declarations
                     .iter()
                     .any(|one| one.id.get_binding_identifiers().iter().any(|id| id.name == MAIN)),
-                Some(other) => other.id().is_some_and(|id| id.name == MAIN),
-                None => false,
+                other => other.id().is_some_and(|id| id.name == MAIN),
             },
             AstKind::ExportDefaultDeclaration(export) => export.declaration.as_expression().and_then(main_of).is_some(),
             AstKind::AssignmentExpression(assignment) => {
                 let value = &assignment.right;
-                assignment.left.as_member_expression().is_some_and(|target| match target.static_property_name() {
-                    // Minifiers rename `exports`.
-                    Some(MAIN) => is_exports(target.object()) || value.is_function(),
-                    Some("exports") => main_of(value).is_some() || requires_main(value),
-                    _ => false,
+                assignment.left.as_member_expression().is_some_and(|target| {
+                    match assignment.left.get_identifier_name() {
+                        // Minifiers rename `exports`.
+                        Some(MAIN) => is_exports(target.object()) || value.is_function(),
+                        Some("exports") => main_of(value).is_some() || requires_main(value),
+                        _ => false,
+                    }
                 })
             }
             // `Object.defineProperty`, `Object.assign`, and the helpers of bundlers.
             AstKind::CallExpression(call) => {
                 let argument = |at: usize| call.arguments.get(at).and_then(Argument::as_expression);
                 argument(0).zip(argument(1)).is_some_and(|(target, added)| match main_of(added) {
-                    Some(value) => is_exports(target) || value.is_function(),
+                    Some(main) => is_exports(target) || main == Main::Function,
                     None => is_exports(target) && added.is_specific_string_literal(MAIN),
                 })
             }
@@ -124,11 +125,19 @@ fn requires_main(value: &Expression<'_>) -> bool {
     let Expression::CallExpression(call) = value else {
         return false;
     };
-    call.common_js_require().is_some_and(|path| path.value.split(['/', '.']).any(|part| part == MAIN))
+    let path = call.common_js_require().and_then(|path| path.value.as_str());
+    path.is_some_and(|path| path.split(['/', '.']).any(|part| part == MAIN))
+}
+
+/// What the member `main` of an object is.
+#[derive(PartialEq, Eq)]
+enum Main {
+    Function,
+    Other,
 }
 
 /// The member `main` of an object, unless it is a literal, as in a bundled `package.json`.
-fn main_of<'e, 'a>(value: &'e Expression<'a>) -> Option<&'e Expression<'a>> {
+fn main_of(value: &Expression<'_>) -> Option<Main> {
     let Expression::ObjectExpression(object) = value.without_parentheses() else {
         return None;
     };
@@ -136,8 +145,9 @@ fn main_of<'e, 'a>(value: &'e Expression<'a>) -> Option<&'e Expression<'a>> {
         ObjectPropertyKind::ObjectProperty(member)
             if member.key.is_specific_static_name(MAIN) && !member.value.is_literal() =>
         {
-            Some(&member.value)
+            Some(if member.value.is_function() { Main::Function } else { Main::Other })
         }
+        ObjectPropertyKind::MethodProperty(member) if member.key.is_specific_static_name(MAIN) => Some(Main::Function),
         _ => None,
     })
 }

@@ -2,7 +2,8 @@
 
 use oxc_ast::ast::{
     ArrayExpression, ArrayExpressionElement, AssignmentExpression, AssignmentOperator, BinaryOperator, ChainElement,
-    Expression, IdentifierReference, LogicalOperator, MemberExpression, TemplateLiteral, UnaryOperator,
+    Expression, IdentifierReference, LogicalOperator, MemberExpression, NumericLiteral, StringLiteral, TemplateLiteral,
+    UnaryOperator,
 };
 use oxc_ast_visit::walk;
 
@@ -18,10 +19,21 @@ pub(super) enum Key<'k> {
     Computed(Node),
 }
 
+impl<'k> Key<'k> {
+    /// A name with a lone surrogate is represented by its source text.
+    pub(super) fn of_string(it: &StringLiteral<'k>) -> Self {
+        Self::Fixed(it.value.as_str().unwrap_or_else(|| it.raw.map_or("", |raw| raw.as_str())))
+    }
+
+    pub(super) fn of_number(it: &NumericLiteral<'k>) -> Self {
+        Self::Fixed(it.raw.map_or("", |raw| raw.as_str()))
+    }
+}
+
 impl Lowering<'_> {
     pub(super) fn expression(&mut self, it: &Expression<'_>) -> Node {
         match it.get_inner_expression() {
-            Expression::StringLiteral(it) => self.flow.literal(&it.value),
+            Expression::StringLiteral(it) => it.value.as_str().map_or(UNKNOWN, |text| self.flow.literal(text)),
             Expression::TemplateLiteral(it) => self.template(it),
             Expression::NullLiteral(_) => NOTHING,
             Expression::BooleanLiteral(it) => self.flow.scalar(&it.value.to_string(), NOTHING),
@@ -116,7 +128,7 @@ impl Lowering<'_> {
     fn template(&mut self, it: &TemplateLiteral<'_>) -> Node {
         let mut result = None;
         for (index, quasi) in it.quasis.iter().enumerate() {
-            let text = quasi.value.cooked.map(|text| self.flow.literal(&text));
+            let text = quasi.value.cooked.and_then(|text| Some(self.flow.literal(text.as_str()?)));
             let value = it.expressions.get(index).map(|value| self.expression(value));
             for part in [Some(text.unwrap_or(UNKNOWN)), value].into_iter().flatten() {
                 result = Some(result.map_or(part, |start| self.flow.concat(start, part)));
@@ -179,8 +191,8 @@ impl Lowering<'_> {
 
     pub(super) fn key<'k>(&mut self, it: &'k Expression<'_>) -> Key<'k> {
         match it {
-            Expression::StringLiteral(it) => Key::Fixed(it.value.as_str()),
-            Expression::NumericLiteral(it) => Key::Fixed(it.raw.map_or("", |raw| raw.as_str())),
+            Expression::StringLiteral(it) => Key::of_string(it),
+            Expression::NumericLiteral(it) => Key::of_number(it),
             _ => {
                 let value = self.expression(it);
                 let key = self.flow.union(&[value]);

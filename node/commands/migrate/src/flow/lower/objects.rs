@@ -4,7 +4,7 @@
 
 use oxc_ast::ast::{
     ArrowFunctionExpression, Class, ClassElement, Expression, FormalParameters, Function, FunctionBody,
-    MethodDefinitionKind, ObjectExpression, ObjectProperty, ObjectPropertyKind, PropertyKind,
+    MethodDefinitionKind, ObjectExpression, ObjectMethodKind, ObjectMethodProperty, ObjectPropertyKind,
 };
 use oxc_ast_visit::Visit;
 
@@ -22,43 +22,52 @@ impl Lowering<'_> {
     pub(super) fn object(&mut self, it: &ObjectExpression<'_>, component: Option<Node>) -> Node {
         let object = self.flow.object();
         let node = self.flow.constant(Value::Object(object));
+        let this = component.unwrap_or(node);
         for property in &it.properties {
-            match property {
+            let (key, value, is_function) = match property {
                 ObjectPropertyKind::SpreadProperty(spread) => {
                     let source = self.expression(&spread.argument);
                     self.flow.spread(source, object);
+                    continue;
                 }
                 ObjectPropertyKind::ObjectProperty(property) => {
                     let key = self.property_key(&property.key);
-                    let value = self.property(property, key, component.unwrap_or(node));
-                    match key {
-                        Key::Fixed(name) => {
-                            self.merge_option(object, name, property, value);
-                            self.expose_to_template(name, value);
-                            let (key, name) = (self.flow.literal(name), self.flow.name(name));
-                            self.flow.note_write(node, key, value);
-                            self.flow.set(object, name, value);
-                        }
-                        Key::Computed(_) => self.store(node, key, value),
-                    }
+                    (key, self.property(&property.value, key, this), property.value.is_function())
                 }
+                ObjectPropertyKind::MethodProperty(method) => {
+                    (self.property_key(&method.key), self.object_method(method, this), true)
+                }
+            };
+            match key {
+                Key::Fixed(name) => {
+                    self.merge_option(object, name, is_function, value);
+                    self.expose_to_template(name, value);
+                    let (key, name) = (self.flow.literal(name), self.flow.name(name));
+                    self.flow.note_write(node, key, value);
+                    self.flow.set(object, name, value);
+                }
+                Key::Computed(_) => self.store(node, key, value),
             }
         }
         node
     }
 
-    fn property(&mut self, it: &ObjectProperty<'_>, key: Key<'_>, this: Node) -> Node {
-        let value = match (it.value.get_inner_expression(), key) {
+    fn property(&mut self, value: &Expression<'_>, key: Key<'_>, this: Node) -> Node {
+        match (value.get_inner_expression(), key) {
             (Expression::FunctionExpression(function), _) => self.function(function, this),
             (Expression::ObjectExpression(section), Key::Fixed(name)) if SECTIONS.contains(&name) => {
                 self.object(section, Some(this))
             }
             (other, _) => self.expression(other),
-        };
+        }
+    }
+
+    fn object_method(&mut self, it: &ObjectMethodProperty<'_>, this: Node) -> Node {
+        let function = self.function(&it.value, this);
         match it.kind {
-            PropertyKind::Init => value,
-            PropertyKind::Get => self.flow.result_of(value, &[]),
-            PropertyKind::Set => self.setter(value),
+            ObjectMethodKind::Method => function,
+            ObjectMethodKind::Get => self.flow.result_of(function, &[]),
+            ObjectMethodKind::Set => self.setter(function),
         }
     }
 
@@ -68,10 +77,10 @@ impl Lowering<'_> {
     }
 
     /// WeChat and Vue make the members of some options members of the component.
-    fn merge_option(&mut self, object: ObjectId, name: &str, it: &ObjectProperty<'_>, value: Node) {
+    fn merge_option(&mut self, object: ObjectId, name: &str, is_function: bool, value: Node) {
         let source = match name {
             "methods" => value,
-            "data" if it.value.is_function() => self.flow.result_of(value, &[]),
+            "data" if is_function => self.flow.result_of(value, &[]),
             "behaviors" | "mixins" => self.flow.items(value),
             _ => return,
         };
@@ -99,7 +108,7 @@ impl Lowering<'_> {
         let ignored = self.flow.node();
         let function = self.flow.function(range(it), ignored);
         let (this, result) = (self.context.this, it.get_expression());
-        self.body(function, this, &it.params, Some(&it.body), result);
+        self.body(function, this, &it.params, it.get_function_body(), result);
         self.flow.constant(Value::Object(function))
     }
 
@@ -147,7 +156,7 @@ impl Lowering<'_> {
     }
 
     pub(super) fn class(&mut self, it: &Class<'_>) -> Node {
-        let base = it.super_class.as_ref().map(|base| self.expression(base));
+        let base = it.heritage_expression().map(|base| self.expression(base));
         let instance = self.flow.object();
         let instances = self.flow.constant(Value::Object(instance));
         let this = self.flow.union(&[instances]);

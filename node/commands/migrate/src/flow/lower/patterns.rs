@@ -13,6 +13,9 @@ impl Lowering<'_> {
     pub(super) fn property_key<'k>(&mut self, it: &'k PropertyKey<'_>) -> Key<'k> {
         match it {
             PropertyKey::StaticIdentifier(it) => Key::Fixed(it.name.as_str()),
+            PropertyKey::StaticStringLiteral(it) => Key::of_string(it),
+            PropertyKey::StaticNumericLiteral(it) => Key::of_number(it),
+            PropertyKey::StaticBigIntLiteral(it) => Key::Fixed(it.value.as_str()),
             PropertyKey::PrivateIdentifier(it) => Key::Fixed(it.name.as_str()),
             _ => self.key(it.to_expression()),
         }
@@ -50,7 +53,7 @@ impl Lowering<'_> {
             }
             BindingPattern::ArrayPattern(it) => {
                 for (index, element) in it.elements.iter().enumerate() {
-                    if let Some(element) = element {
+                    if let Some(element) = element.as_binding_pattern() {
                         let item = self.flow.load(value, &index.to_string());
                         self.bind(element, item);
                     }
@@ -86,7 +89,7 @@ impl Lowering<'_> {
             }
             AssignmentTarget::ArrayAssignmentTarget(it) => {
                 for (index, element) in it.elements.iter().enumerate() {
-                    if let Some(element) = element {
+                    if let Some(element) = element.as_assignment_target_maybe_default() {
                         let item = self.flow.load(value, &index.to_string());
                         self.assign_with_default(element, item);
                     }

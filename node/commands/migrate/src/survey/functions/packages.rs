@@ -49,9 +49,9 @@ impl Imports {
                 it.arguments.first().and_then(|it| script::string(it.as_expression()?))
             }
             AstKind::ImportExpression(it) => script::string(&it.source),
-            AstKind::ImportDeclaration(it) if it.import_kind.is_value() => Some(it.source.value.as_str()),
-            AstKind::ExportAllDeclaration(it) => Some(it.source.value.as_str()),
-            AstKind::ExportNamedDeclaration(it) => it.source.as_ref().map(|it| it.value.as_str()),
+            AstKind::ImportDeclaration(it) if it.import_kind.is_value() => it.source.value.as_str(),
+            AstKind::ExportAllDeclaration(it) => it.source.value.as_str(),
+            AstKind::ExportFromDeclaration(it) => it.source.value.as_str(),
             _ => None,
         };
         if let Some(specifier) = specifier.filter(|it| package(it).is_some()) {

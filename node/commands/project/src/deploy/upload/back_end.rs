@@ -96,7 +96,7 @@ impl Choices {
 
     fn named(&self, value: Option<&Expression<'_>>) -> Named {
         let literal = match value.map(Expression::get_inner_expression) {
-            Some(Expression::StringLiteral(text)) => Some(text.value.to_string()),
+            Some(Expression::StringLiteral(text)) => text.value.as_str().map(str::to_owned),
             _ => None,
         };
         (self.file.clone(), literal)
@@ -140,7 +140,7 @@ fn name_of<'a>(expression: &'a Expression<'_>) -> Option<&'a str> {
     match expression.get_inner_expression() {
         Expression::Identifier(identifier) => Some(identifier.name.as_str()),
         Expression::SequenceExpression(sequence) => name_of(sequence.expressions.last()?),
-        other => other.as_member_expression()?.static_property_name(),
+        other => other.as_member_expression()?.static_property_name()?.as_str(),
     }
 }
 
@@ -148,11 +148,12 @@ fn is_on_cloud(call: &CallExpression<'_>) -> bool {
     call.callee.get_member_expr().is_some_and(|member| name_of(member.object()) == Some("cloud"))
 }
 
-/// The value of the member `name`, or `Some(None)` if a spread may set it.
+/// The value of the member `name`, or `Some(None)` if a spread may set it or a getter computes it.
 #[expect(clippy::option_option, reason = "absent and unknown are different answers")]
 fn member<'a, 'b>(options: &'a ObjectExpression<'b>, name: &str) -> Option<Option<&'a Expression<'b>>> {
     options.properties.iter().rev().find_map(|property| match property {
-        ObjectPropertyKind::ObjectProperty(one) => (one.key.static_name()? == name).then_some(Some(&one.value)),
+        ObjectPropertyKind::ObjectProperty(one) => one.key.is_specific_static_name(name).then_some(Some(&one.value)),
+        ObjectPropertyKind::MethodProperty(one) => one.key.is_specific_static_name(name).then_some(None),
         ObjectPropertyKind::SpreadProperty(_) => Some(None),
     })
 }
@@ -173,6 +174,7 @@ mod tests {
             ("install({ url: 'https://a.example' })", "wx.cloud.init(options as any)", "page.ts computes"),
             ("install({ url: config.url, env: 'prod' })", "", "app.js computes"),
             ("install({ url: 'https://a.example', ...staging })", "", "app.js computes"),
+            ("install({ url: 'https://a.example', get env() { return stage } })", "", "app.js computes"),
             ("// install({ url: 'https://a.example' })", "plugin.install({ size: 1 })", "no call of"),
         ] {
             let root = tempfile::tempdir().unwrap();
