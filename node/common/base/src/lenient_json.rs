@@ -16,6 +16,9 @@ const OPTIONS: ParseOptions = ParseOptions {
     allow_single_quoted_strings: false,
     allow_hexadecimal_numbers: false,
     allow_unary_plus_numbers: false,
+    allow_bare_decimal_point_numbers: false,
+    allow_non_finite_numbers: false,
+    allow_extended_string_escapes: false,
 };
 
 /// Parses `text`. An empty text or `null` is an empty object, because editors leave empty files behind.
@@ -49,6 +52,9 @@ mod tests {
         assert_eq!(error.line_display(), 3);
         for wrong in ["[1,,]", "{\"a\": \"open", "/", "{\"a\" 1}", "{} {}", "{a: 1}", "['a']", "{\"a\": 1 \"b\": 2}"] {
             assert!(parse(wrong).is_err(), "{wrong}");
+        }
+        for json5 in ["[.5]", "[5.]", "[NaN]", "[-Infinity]", r#"["\x41"]"#] {
+            assert!(parse(json5).is_err(), "{json5}");
         }
         assert!(parse(&"[{\"a\":".repeat(100_000)).is_err());
     }
