@@ -79,6 +79,7 @@ fn page(
         .keys()
         .filter(|name| context.can_access(name) && name.starts_with(prefix) && name.as_str() > after);
     let bucket = |name: &String| Bucket {
+        bucket_arn: None,
         bucket_region: Some(REGION.to_owned()),
         creation_date: map.environments_made_at_ms.get(name).map(|made| moment::of_ms(*made)),
         name: Some(name.clone()),

@@ -86,7 +86,7 @@ impl Algorithm {
             Self::Sha1 => Box::new(Builtin(crypto::Sha1::default())),
             Self::Sha256 => Box::new(Builtin(crypto::Sha256::default())),
             Self::Md5 => Box::new(Builtin(crypto::Md5::default())),
-            Self::Sha512 => Box::new(sha2::Sha512::default()),
+            Self::Sha512 => Box::new(Builtin(crypto::Sha512::default())),
         }
     }
 }
@@ -110,16 +110,6 @@ impl<C: crypto::Checksum + Send + Sync> Hasher for Builtin<C> {
 
     fn finish(self: Box<Self>) -> Vec<u8> {
         self.0.finalize().as_ref().to_vec()
-    }
-}
-
-impl Hasher for sha2::Sha512 {
-    fn update(&mut self, bytes: &[u8]) {
-        sha2::Digest::update(self, bytes);
-    }
-
-    fn finish(self: Box<Self>) -> Vec<u8> {
-        sha2::Digest::finalize(*self).to_vec()
     }
 }
 
@@ -189,7 +179,7 @@ pub(super) fn checksum_type(is_composite: bool) -> ChecksumType {
     })
 }
 
-/// An XML element with an optional [`Sum`] in the field of its algorithm. `s3s` has no field for SHA512 or MD5.
+/// An XML element with an optional [`Sum`] in the field of its algorithm.
 macro_rules! with_sum {
     ($element:expr, $sum:expr) => {{
         use $crate::checksums::Algorithm;
@@ -201,7 +191,8 @@ macro_rules! with_sum {
                 Algorithm::Crc64Nvme => element.checksum_crc64nvme = Some(value),
                 Algorithm::Sha1 => element.checksum_sha1 = Some(value),
                 Algorithm::Sha256 => element.checksum_sha256 = Some(value),
-                Algorithm::Sha512 | Algorithm::Md5 => {}
+                Algorithm::Sha512 => element.checksum_sha512 = Some(value),
+                Algorithm::Md5 => element.checksum_md5 = Some(value),
             }
         }
         element

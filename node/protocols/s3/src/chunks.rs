@@ -1,7 +1,7 @@
-//! Preprocesses `aws-chunked` bodies for `s3s`, which buffers each chunk completely, regardless of its size.
+//! Preprocesses `aws-chunked` bodies for `s3s`, which buffers every chunk that carries a signature.
 //!
-//! Signed chunks must be buffered, so their size is limited. Unsigned chunks, which some clients make as large as the
-//! object, are split into one small chunk per received piece. This is possible because no signature covers their framing.
+//! The size of signed chunks is therefore limited. The chunks of an unsigned body, which some clients make as large as the
+//! object, are passed on as one plain chunk per received piece. This is possible because no signature covers their framing.
 
 use std::collections::VecDeque;
 

@@ -148,6 +148,8 @@ fn listed_parts(parts: Vec<CompletedPart>) -> S3Result<Vec<Listed>> {
             (Algorithm::Crc64Nvme, part.checksum_crc64nvme),
             (Algorithm::Sha1, part.checksum_sha1),
             (Algorithm::Sha256, part.checksum_sha256),
+            (Algorithm::Sha512, part.checksum_sha512),
+            (Algorithm::Md5, part.checksum_md5),
         ];
         let sum = |(algorithm, value): (Algorithm, Option<String>)| {
             let value = value.filter(|value| !value.is_empty())?;

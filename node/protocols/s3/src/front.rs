@@ -1,9 +1,9 @@
 //! The layer in front of `s3s`: request ids, the concurrency limit, checks that run before the body is read, and body
 //! limits.
 //!
-//! It rejects requests that `s3s` has no option to disable: version 2 signatures in a header, which it accepts for ever;
-//! signatures that do not cover the requested operation (`signed`); and STS requests, whose bodies it reads before
-//! authentication. Form uploads bypass `s3s` (`form`).
+//! It rejects version 2 signatures in a header, which `s3s` enables together with those in a URL; signatures that do not
+//! cover the requested operation (`signed`); and STS requests, whose bodies `s3s` reads before authentication.
+//! Form uploads bypass `s3s` (`form`).
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -109,10 +109,7 @@ impl Front {
 
 /// Passes a request to `s3s`.
 pub(super) async fn call(service: &s3s::service::S3Service, request: HttpRequest) -> S3Result<HttpResponse> {
-    service.call(request).await.map_err(|error| {
-        let error: s3s::StdError = error.into();
-        s3_error!(InternalError, "the request failed: {error}")
-    })
+    service.call(request).await.map_err(|error| s3_error!(InternalError, "the request failed: {error}"))
 }
 
 /// Drains a body up to a limit: a client that is disconnected while sending may miss the response.

@@ -9,10 +9,11 @@ use std::sync::Arc;
 use axum::http::{Extensions, HeaderMap, HeaderValue, Method, Uri, header};
 use percent_encoding::percent_decode_str;
 use s3s::route::S3Route;
+use s3s::validation::NameValidation as _;
 use s3s::{Body, HttpRequest, HttpResponse, S3Request, S3Response, S3Result, s3_error};
 use yunbase_base::identity::random_id;
 
-use crate::auth::{Claim, Keyring, RequestContext, RequestId};
+use crate::auth::{Claim, EnvironmentNames, Keyring, RequestContext, RequestId};
 use crate::error;
 use crate::front::{call, refusal};
 use crate::headers::text;
@@ -91,6 +92,9 @@ impl Gate {
         let (is_v2, presigned_life) = (query.is_v2(), query.presigned_life());
         let parameters = query.into_parameters();
         let (target, bucket) = target(&request.uri);
+        if bucket.as_deref().is_some_and(|name| !EnvironmentNames.validate_bucket_name(name)) {
+            return Err(s3_error!(InvalidBucketName, "the bucket name is not valid; use the name of an environment"));
+        }
         let operation = operations::identify(&request.method, target, &parameters, &headers)?;
         if is_v2 && !operation.allows_signature_v2() {
             return Err(s3_error!(

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::http::{HeaderName, header};
 use futures::future::BoxFuture;
+use s3s::config::{S3Config, StaticConfigProvider};
 use s3s::service::S3ServiceBuilder;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -56,15 +57,32 @@ struct NoOperations;
 
 impl s3s::S3 for NoOperations {}
 
+/// Leaves to this crate the decisions that it makes itself.
+fn config() -> S3Config {
+    let mut config = S3Config::default();
+    // Every upload passes through the gate, which is a custom route. File storage and `xml` limit the sizes.
+    config.custom_route_max_body_size = None;
+    config.put_object_max_size = None;
+    // For presigned URLs only: `front` refuses version 2 in a header.
+    config.enable_sig_v2 = true;
+    // `auth` limits the lifetime for both versions, and its error names the limit.
+    config.presigned_url_max_expires_secs = u32::MAX;
+    // The gate identifies an operation by the form of the request, so `s3s` must do the same.
+    config.operation_id_routing = false;
+    config
+}
+
 /// The `s3s` service that verifies signatures, with the gate and the operations behind it.
 pub(super) fn protocol(service: S3Service) -> s3s::service::S3Service {
     let keyring = service.keyring.clone();
+    let config = Arc::new(StaticConfigProvider::new(Arc::new(config())));
     let mut operations = S3ServiceBuilder::new(service);
+    operations.set_config(config.clone());
     operations.set_validation(EnvironmentNames);
     let mut signatures = S3ServiceBuilder::new(NoOperations);
+    signatures.set_config(config);
     signatures.set_auth(keyring.clone());
     signatures.set_route(Gate::new(keyring, operations.build()));
-    signatures.set_validation(EnvironmentNames);
     signatures.build()
 }
 

@@ -1,8 +1,8 @@
 //! Checks which parts of a request its signature covers.
 //!
-//! `s3s` verifies the signature only over the headers that the request lists as signed, but also obeys all others. The
-//! holder of a presigned URL for uploading one object could therefore add `x-amz-copy-source` and copy any object in the
-//! bucket to a readable location. As in S3, every header that controls the operation must be signed.
+//! A signature covers only the headers that the request lists as signed. If others were obeyed, the holder of a presigned
+//! URL for uploading one object could add `x-amz-copy-source` and copy any object in the bucket to a readable location. As
+//! in S3, every header that controls the operation must be signed. Unlike the check in `s3s`, this one names the header.
 
 use axum::http::{HeaderMap, Uri, header};
 use s3s::{S3Result, s3_error};
@@ -26,7 +26,7 @@ pub(super) fn check(headers: &HeaderMap, uri: &Uri, is_v2: bool) -> S3Result<()>
         if !name.starts_with(AMZ_PREFIX) || name == CONTENT_HASH {
             continue;
         }
-        // As in `s3s`, an upper-case name or a non-UTF-8 value is not covered. Version 2 has no list and covers all these
+        // An upper-case name or a non-UTF-8 value does not count as covered. Version 2 has no list and covers all these
         // headers.
         let is_covered =
             (is_v2 || listed.split(';').any(|one| one == name)) && std::str::from_utf8(value.as_bytes()).is_ok();
@@ -89,7 +89,7 @@ mod tests {
         assert!(!with("host", &[("x-amz-acl", b"public-read")]));
         assert!(!with("", &[copy]));
         assert!(with("host%3Bx-amz-copy-source", &[copy]));
-        // In these cases `s3s` omits the header from the canonical request.
+        // The name must be listed exactly, and the value must be UTF-8.
         assert!(!with("host%3BX-Amz-Copy-Source", &[copy]));
         assert!(!with("host%3Bx-amz-copy-source-if-match", &[copy]));
         assert!(!with("host%3Bx-amz-copy-source", &[("x-amz-copy-source", b"demo/\xff")]));

@@ -12,6 +12,8 @@ use futures::stream::BoxStream;
 use futures::{StreamExt as _, TryStreamExt as _};
 use s3s::dto::StreamingBlob;
 use s3s::stream::ByteStream as _;
+use s3s::stream::aws_chunked_stream::AwsChunkedStreamError;
+use s3s::stream::upload_stream::UploadStreamError;
 use s3s::{S3Error, S3ErrorCode, S3Result, StdError, TrailingHeaders, s3_error};
 use tokio::io::{AsyncRead, ReadBuf};
 use yunbase_files::error::StorageError;
@@ -37,6 +39,9 @@ pub(super) enum Fault {
         /// Declared size.
         announced: u64,
     },
+    /// `s3s` found it shorter or longer than announced, and does not say by how much.
+    #[error("the content does not have the declared size; send it again")]
+    OtherLength,
     /// The file of a form is smaller than its policy allows.
     #[error("the file is smaller than the minimum of {0} bytes in the policy")]
     TooSmall(u64),
@@ -68,7 +73,7 @@ impl Fault {
             Self::Source(error) => return error::to_s3_error(error.clone()),
             Self::TooSmall(_) => S3ErrorCode::EntityTooSmall,
             Self::Stopped(Stop::LargeChunk) => S3ErrorCode::EntityTooLarge,
-            Self::Stopped(Stop::Cut) | Self::Length { .. } => S3ErrorCode::IncompleteBody,
+            Self::Stopped(Stop::Cut) | Self::Length { .. } | Self::OtherLength => S3ErrorCode::IncompleteBody,
             Self::Checksum(_) => S3ErrorCode::BadDigest,
             Self::Hash => custom("XAmzContentSHA256Mismatch"),
             Self::Signature => S3ErrorCode::SignatureDoesNotMatch,
@@ -81,7 +86,7 @@ impl Fault {
         error
     }
 
-    /// Classifies an error of `s3s`. Its error types are private, so only their text distinguishes them.
+    /// Classifies an error of `s3s`.
     fn of_stream(error: &StdError, arrival: &Arrival) -> Self {
         if let Some(stop) = arrival.stopped() {
             return Self::Stopped(stop);
@@ -89,15 +94,12 @@ impl Fault {
         if let Some(error) = error.downcast_ref::<StorageError>() {
             return Self::Source(error.clone());
         }
-        let text = error.to_string();
-        if text.contains("Sha256Mismatch") {
-            Self::Hash
-        } else if text.contains("SignatureMismatch") {
-            Self::Signature
-        } else if text.contains("Incomplete") {
-            Self::Stopped(Stop::Cut)
-        } else {
-            Self::Broken(text)
+        match (error.downcast_ref::<UploadStreamError>(), error.downcast_ref::<AwsChunkedStreamError>()) {
+            (Some(UploadStreamError::Sha256Mismatch), _) => Self::Hash,
+            (_, Some(AwsChunkedStreamError::SignatureMismatch)) => Self::Signature,
+            (Some(UploadStreamError::Incomplete | UploadStreamError::LengthMismatch), _)
+            | (_, Some(AwsChunkedStreamError::Incomplete | AwsChunkedStreamError::LengthMismatch)) => Self::OtherLength,
+            _ => Self::Broken(error.to_string()),
         }
     }
 }

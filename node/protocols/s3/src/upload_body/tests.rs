@@ -48,15 +48,18 @@ async fn what_is_wrong_is_an_error_before_the_end() {
 
 #[tokio::test]
 async fn errors_of_the_stream_are_told_apart() {
-    for (text, code) in [
-        ("UploadStreamError: Sha256Mismatch", "XAmzContentSHA256Mismatch"),
-        ("AwsChunkedStreamError: SignatureMismatch", "SignatureDoesNotMatch"),
-        ("AwsChunkedStreamError: Incomplete", "IncompleteBody"),
-        ("AwsChunkedStreamError: FormatError", "InvalidRequest"),
+    fn failing(error: impl std::error::Error + Send + Sync + 'static) -> StreamingBlob {
+        StreamingBlob::wrap(stream::iter([Err::<Bytes, _>(error)]))
+    }
+    for (stream, code) in [
+        (failing(UploadStreamError::Sha256Mismatch), "XAmzContentSHA256Mismatch"),
+        (failing(UploadStreamError::Incomplete), "IncompleteBody"),
+        (failing(AwsChunkedStreamError::SignatureMismatch), "SignatureDoesNotMatch"),
+        (failing(AwsChunkedStreamError::Incomplete), "IncompleteBody"),
+        (failing(AwsChunkedStreamError::LengthMismatch), "IncompleteBody"),
+        (failing(AwsChunkedStreamError::FormatError), "InvalidRequest"),
     ] {
-        let failing = stream::iter([Err::<Bytes, _>(io::Error::other(text))]);
-        let stream = Some(StreamingBlob::wrap(failing));
-        let mut body = unchecked(stream, &[("content-length", "1")]).expect("a length");
+        let mut body = unchecked(Some(stream), &[("content-length", "1")]).expect("a length");
         assert!(body.read(&mut [0; 8]).await.is_err());
         let s3_error = body.fault().expect("a fault").to_s3_error();
         assert_eq!(s3_error.code().as_str(), code);

@@ -65,6 +65,20 @@ async fn options_in_a_presigned_url_count_as_headers() {
     assert_eq!(refused.refusal(), (400, "BadDigest"));
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn an_upload_may_exceed_the_default_limit_of_a_custom_route() {
+    let port = Port::new().await;
+    let content = "a".repeat((1 << 20) + 1);
+    port.call("PUT /demo/a", &[], &content).await.ok();
+    assert_eq!(port.read("a").await.body.len(), content.len());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_invalid_bucket_name_is_refused_as_such() {
+    let port = Port::new().await;
+    assert_eq!(port.call("GET /a%20b/a", &[], "").await.refusal(), (400, "InvalidBucketName"));
+}
+
 /// A URL with signature version 2 that expires in `life_s` seconds. The signature covers `options` but not `query`.
 fn presigned_v2(method: &str, path: &str, life_s: i64, options: &str, query: &str) -> request::Builder {
     let end = yunbase_base::clock::now_ms() / 1000 + life_s;
