@@ -1,8 +1,8 @@
 //! A leader that reaches only a minority lets it go (CheckQuorum: Ongaro's thesis, 6.2).
 //!
 //! A follower gives no vote while it hears its leader. Where every majority that is left needs that follower, heartbeats of a leader
-//! that can commit nothing keep the group out of service for as long as the partition lasts. Openraft's leaders do not step down, so
-//! such a leader is silent for the time of an election, and then tries again. Safety is not concerned: any message may be lost.
+//! that can commit nothing keep the group out of service for as long as the partition lasts. Openraft's leaders do not step down
+//! for that, so such a leader is silent for the time of an election, and then tries again. Safety is not concerned: any message may be lost.
 //!
 //! Openraft's `quorum_loss_probe_interval` silences every leader whose lease has run out, also one that a busy machine has held up for
 //! half a second, and so makes an election of each hiccup. Here a voter must answer all the while, which shows that the leader runs. Of

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use openraft_rt::{AsyncRuntime, OptionalSend};
 use openraft_rt_tokio::{TokioInstant, TokioMpsc, TokioMutex, TokioOneshot, TokioRuntime};
-use raft_rand::SeedableRng;
-use raft_rand::rngs::SmallRng;
+use rand::SeedableRng;
+use rand::rngs::SmallRng;
 
 use crate::determinism::next_number;
 use crate::watch_channel::WatchChannel;
@@ -62,7 +62,7 @@ impl AsyncRuntime for Executor {
     fn thread_rng() -> Self::ThreadLocalRng {
         match next_number() {
             Some(seed) => SmallRng::seed_from_u64(seed),
-            None => SmallRng::from_rng(&mut raft_rand::rng()),
+            None => SmallRng::from_rng(&mut rand::rng()),
         }
     }
 

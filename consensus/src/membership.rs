@@ -58,7 +58,7 @@ impl Members {
         Self {
             version: MembershipVersion(*stored.log_id()),
             voters: membership.voter_ids().collect(),
-            learners: membership.learner_ids().collect(),
+            learners: membership.non_write_voter_ids().collect(),
             peers: membership.nodes().map(|(node, peer)| (*node, peer.clone())).collect(),
             changing: membership.get_joint_config().len() > 1,
         }
@@ -184,9 +184,9 @@ pub(crate) async fn bootstrap(raft: &RaftHandle, members: BTreeMap<NodeId, Peer>
     match raft.initialize(members).await {
         Ok(()) => Ok(()),
         Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Err(MembershipError::AlreadyBootstrapped),
-        Err(RaftError::APIError(InitializeError::NotInMembers(error))) => {
-            Err(MembershipError::Invalid { detail: error.to_string() })
-        }
+        Err(RaftError::APIError(
+            error @ (InitializeError::NotInMembers(_) | InitializeError::InvalidMembership(_)),
+        )) => Err(MembershipError::Invalid { detail: error.to_string() }),
         Err(RaftError::Fatal(_)) => Err(MembershipError::Stopped),
     }
 }

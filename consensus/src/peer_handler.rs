@@ -78,9 +78,10 @@ fn no_room() -> Refusal {
 }
 
 async fn vote(group: &Group, vote: &proto::Vote, only_asking: bool) -> Answer {
-    let mut request = wire::vote_request_from_wire(vote)?;
+    let current = takeover::current_vote(group);
+    let mut request = wire::vote_request_from_wire(vote, current)?;
     // A leader that hands over has given up its lease.
-    if !request.leadership_transfer && Instant::now() < group.inner.abstains_until {
+    if !vote.leadership_transfer && Instant::now() < group.inner.abstains_until {
         return Err(Refusal {
             reason: Reason::Busy,
             detail: "this node has just started, and its previous leader may still hold a lease".to_owned(),
@@ -92,7 +93,9 @@ async fn vote(group: &Group, vote: &proto::Vote, only_asking: bool) -> Answer {
         group.inner.raft.pre_vote(request).await?
     } else {
         let expired = vote.takeover.then(|| group.inner.lease.expired()).flatten();
-        request.leadership_transfer |= expired.is_some();
+        if expired.is_some() {
+            request.leadership_transfer_from = Some(current);
+        }
         group.inner.raft.vote(request).await?
     };
     Ok(ResponseBody::Vote(wire::vote_reply_to_wire(&response)))

@@ -27,8 +27,8 @@ pub(crate) fn config(
 ) -> Result<Arc<Config>, HostError> {
     let millis = |duration: std::time::Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
     let heartbeat = millis(raft.heartbeat);
-    // How late a heartbeat may be without a follower standing for election; openraft looks every 13/64 of an interval.
-    let spare = millis(raft.election_min).saturating_sub(heartbeat + heartbeat * 13 / 64 + 1);
+    // How late a heartbeat may be without a follower standing for election.
+    let spare = millis(raft.election_min).saturating_sub(heartbeat + 1);
     let config = Config {
         cluster_name: group.to_string(),
         heartbeat_interval: heartbeat,
@@ -49,7 +49,7 @@ pub(crate) fn config(
         api_channel_size: Some(CORE_QUEUE),
         notification_channel_size: Some(CORE_QUEUE),
         state_machine_channel_size: Some(CORE_QUEUE),
-        backoff: REPLICATION_BACKOFF.to_owned(),
+        backoff: Some(REPLICATION_BACKOFF.to_owned()),
         // State is applied without waiting for the disk, so a restarted leader must be elected anew.
         enable_leader_restore: Some(false),
         // Otherwise a refusal that is older than the agreement it arrives after (the network may change

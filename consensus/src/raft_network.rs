@@ -15,8 +15,8 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderError,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderError, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, RPCTypes};
 use parking_lot::RwLock;
@@ -106,13 +106,6 @@ impl GroupPeer {
         Ok(RequestBody::Append(append))
     }
 
-    /// Decodes the reply to an append, and notes the room that the follower reports in it.
-    fn appended(&self, reply: &proto::AppendReply) -> Result<AppendEntriesResponse<TypeConfig>, Malformed> {
-        let admission = Admission::from_number(reply.admission);
-        self.context.room.set_of_peer(self.target, admission);
-        wire::append_reply_from_wire(reply)
-    }
-
     fn failed(&self, action: RPCTypes, error: &PeerError) -> RpcError {
         match error {
             PeerError::Timeout { to, after } => {
@@ -128,9 +121,9 @@ impl GroupPeer {
         lane: Lane,
         request: &AppendEntriesRequest<TypeConfig>,
         timeout: Duration,
-    ) -> impl Future<Output = Result<(StreamAppendResult<TypeConfig>, bool), RpcError>> + Send + use<> {
+    ) -> impl Future<Output = Result<(AppendResult<TypeConfig>, bool), RpcError>> + Send + use<> {
         let previous = request.prev_log_id;
-        let last = request.entries.last().map(|entry| entry.log_id).or(previous);
+        let last = request.last_log_id();
         let reign = (self.group, request.vote.leader_id.term);
         let sent = if lane == Lane::Control && self.context.silent.read().contains(&reign) {
             Err(RPCError::Unreachable(Unreachable::from_string(
@@ -143,20 +136,14 @@ impl GroupPeer {
         async move {
             let answer = sent?.await;
             let answer = answer.map_err(|error| peer.failed(RPCTypes::AppendEntries, &error))?;
-            let response = match answer {
-                ResponseBody::Append(reply) => peer.appended(&reply).map_err(malformed)?,
+            let reply = match answer {
+                ResponseBody::Append(reply) => reply,
                 other => return Err(unexpected(&other)),
             };
-            let complete = match &response {
-                AppendEntriesResponse::Success => true,
-                AppendEntriesResponse::PartialSuccess(matched) => *matched == last,
-                // A conflict with nothing before the entries cannot be; without this check openraft panics.
-                AppendEntriesResponse::Conflict if previous.is_none() => {
-                    return Err(malformed(Malformed("conflict reported before the first entry")));
-                }
-                AppendEntriesResponse::Conflict | AppendEntriesResponse::HigherVote(_) => false,
-            };
-            Ok((response.into_stream_result(previous, last), complete))
+            peer.context.room.set_of_peer(peer.target, Admission::from_number(reply.admission));
+            let result = wire::append_reply_from_wire(&reply, previous, last).map_err(malformed)?;
+            let complete = result.as_ref().is_ok_and(|matched| *matched == last);
+            Ok((result, complete))
         }
     }
 }
@@ -248,21 +235,16 @@ impl RaftNetworkV2<TypeConfig> for GroupNetwork {
         &mut self,
         rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RpcError> {
-        let body = self.peer.append_body(&rpc).map_err(malformed)?;
-        let timeout = self.append_timeout(&option);
-        match self.peer.call(self.append_lane, body, timeout).await {
-            Ok(ResponseBody::Append(reply)) => self.peer.appended(&reply).map_err(malformed),
-            Ok(other) => Err(unexpected(&other)),
-            Err(error) => Err(self.peer.failed(RPCTypes::AppendEntries, &error)),
-        }
+    ) -> Result<AppendResult<TypeConfig>, RpcError> {
+        let answer = self.peer.append(self.append_lane, &rpc, self.append_timeout(&option));
+        answer.await.map(|(result, _)| result)
     }
 
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RpcError>>, RpcError>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<AppendResult<TypeConfig>, RpcError>>, RpcError>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {

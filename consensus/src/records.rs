@@ -1,6 +1,6 @@
 //! What consensus writes to disk, as types of its own: entries, votes, log ids, memberships, progress.
 //!
-//! openraft is an alpha whose types may change shape between releases; these do not. Each record has
+//! openraft's types may change shape between releases; these do not. Each record has
 //! one [`Format`] and a golden-bytes test, and conversions to and from openraft's types live here only.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -9,7 +9,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::peer_network::{Lane, Parties, PeerError, PeerHandler, PeerNetwork, PeerRequest, PeerResponse};
 use crate::types::NodeId;

@@ -138,7 +138,7 @@ fn is_suspected(group: &Group, vote: &VoteOf<TypeConfig>) -> bool {
     vote.committed && group.inner.peers.detector.suspects(vote.leader_id.node_id)
 }
 
-fn current_vote(group: &Group) -> VoteOf<TypeConfig> {
+pub(crate) fn current_vote(group: &Group) -> VoteOf<TypeConfig> {
     group.inner.raft.server_metrics().borrow_watched().vote
 }
 
@@ -173,7 +173,7 @@ mod tests {
         lease.takeover_term.store(5, Ordering::SeqCst);
         let flags = |term| {
             let mut request = VoteRequest::new(VoteOf::<TypeConfig>::new(term, 1), None);
-            request.leadership_transfer = true;
+            request.leadership_transfer_from = Some(VoteOf::<TypeConfig>::new_committed(term - 1, 2));
             let vote = lease.vote_to_wire(&request);
             (vote.takeover, vote.leadership_transfer)
         };

@@ -153,7 +153,9 @@ impl openraft::RaftTypeConfig for TypeConfig {
     type Term = u64;
     type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, NodeId>;
     type Vote = openraft::impls::Vote<Self::LeaderId>;
-    type Payload = openraft::EntryPayload<Batch, NodeId, Peer>;
+    type Membership = openraft::Membership<NodeId, Peer>;
+    type MembershipEdit = openraft::ChangeMembers<NodeId, Peer>;
+    type Payload = openraft::EntryPayload<Batch, Self::Membership>;
     type Entry = openraft::Entry<<Self::LeaderId as openraft::vote::RaftLeaderId>::Committed, Self::Payload>;
     type AsyncRuntime = crate::executor::Executor;
     type Responder<T>

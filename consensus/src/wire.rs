@@ -4,12 +4,15 @@
 //! that comes in is checked here: a malformed message is an error, never a panic.
 
 use bincode::Options;
+use openraft::EntryPayload;
 use openraft::alias::{CommittedLeaderIdOf, EntryOf, LogIdOf, VoteOf};
 use openraft::entry::RaftEntry;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest, VoteResponse};
-use openraft::{EntryPayload, Membership};
+use openraft::raft::{
+    AppendEntriesRequest, AppendError, AppendResult, TransferLeaderRequest, VoteRequest, VoteResponse,
+};
 
-use crate::types::{Batch, NodeId, Peer, TypeConfig};
+use crate::records::MembershipRecord;
+use crate::types::{Batch, Membership, TypeConfig};
 
 #[allow(missing_docs, unreachable_pub, unused_qualifications, clippy::all, clippy::pedantic)]
 pub(crate) mod proto {
@@ -75,7 +78,7 @@ fn entry_to_wire(entry: &Entry) -> Result<proto::Entry, Malformed> {
         })),
         EntryPayload::Membership(membership) => Some(proto::entry::Payload::Membership(
             membership_options()
-                .serialize(membership)
+                .serialize(&MembershipRecord::from(membership))
                 .map_err(|_| Malformed("membership exceeds its size limit"))?
                 .into(),
         )),
@@ -96,9 +99,9 @@ fn entry_from_wire(entry: proto::Entry) -> Result<Entry, Malformed> {
             )
         }
         Some(proto::entry::Payload::Membership(bytes)) => {
-            let membership: Membership<NodeId, Peer> =
-                membership_options().deserialize(&bytes).map_err(|_| Malformed("a membership cannot be decoded"))?;
-            EntryPayload::Membership(membership)
+            let record = membership_options().deserialize::<MembershipRecord>(&bytes).ok();
+            let membership = record.and_then(|record| Membership::try_from(record).ok());
+            EntryPayload::Membership(membership.ok_or(Malformed("a membership cannot be decoded"))?)
         }
     };
     Ok(Entry::new(log_id, payload))
@@ -134,43 +137,59 @@ pub(crate) fn append_from_wire(append: proto::Append) -> Result<AppendEntriesReq
     })
 }
 
-pub(crate) fn append_reply_to_wire(response: &AppendEntriesResponse<TypeConfig>) -> proto::AppendReply {
+/// A follower stores all entries of an append or none. A conflict carries no hint, so the leader finds the last common
+/// entry by bisection.
+pub(crate) fn append_reply_to_wire(result: &AppendResult<TypeConfig>) -> proto::AppendReply {
     use proto::append_reply::Outcome;
-    let outcome = match response {
-        AppendEntriesResponse::Success => Some(Outcome::Success(true)),
-        AppendEntriesResponse::Conflict => Some(Outcome::Conflict(true)),
-        AppendEntriesResponse::HigherVote(vote) => Some(Outcome::HigherBallot(vote_to_wire(vote))),
-        AppendEntriesResponse::PartialSuccess(matched) => matched.as_ref().map(log_id_to_wire).map(Outcome::Partial),
+    let outcome = match result {
+        Ok(_) => Outcome::Success(true),
+        Err(AppendError::Conflict { .. }) => Outcome::Conflict(true),
+        Err(AppendError::HigherVote(vote)) => Outcome::HigherBallot(vote_to_wire(vote)),
     };
-    proto::AppendReply { outcome, admission: 0 }
+    proto::AppendReply { outcome: Some(outcome), admission: 0 }
 }
 
+/// Decodes the reply to an append whose entries follow `previous` and end with `last`.
 pub(crate) fn append_reply_from_wire(
     reply: &proto::AppendReply,
-) -> Result<AppendEntriesResponse<TypeConfig>, Malformed> {
+    previous: Option<LogId>,
+    last: Option<LogId>,
+) -> Result<AppendResult<TypeConfig>, Malformed> {
     use proto::append_reply::Outcome;
-    Ok(match &reply.outcome {
-        Some(Outcome::Success(_)) => AppendEntriesResponse::Success,
-        Some(Outcome::Conflict(_)) => AppendEntriesResponse::Conflict,
-        Some(Outcome::HigherBallot(ballot)) => AppendEntriesResponse::HigherVote(vote_from_wire(Some(ballot))?),
-        Some(Outcome::Partial(matched)) => AppendEntriesResponse::PartialSuccess(Some(log_id_from_wire(matched))),
-        None => AppendEntriesResponse::PartialSuccess(None),
-    })
+    let matched = match &reply.outcome {
+        Some(Outcome::Success(_)) => last,
+        Some(Outcome::Partial(matched)) => Some(log_id_from_wire(matched)),
+        None => None,
+        Some(Outcome::Conflict(_)) => {
+            let log_id = previous.ok_or(Malformed("conflict reported before the first entry"))?;
+            return Ok(Err(AppendError::Conflict { log_id, hint: None }));
+        }
+        Some(Outcome::HigherBallot(ballot)) => return Ok(Err(AppendError::HigherVote(vote_from_wire(Some(ballot))?))),
+    };
+    if !(previous..=last).contains(&matched) {
+        return Err(Malformed("the acknowledged entry is outside the append"));
+    }
+    Ok(Ok(matched))
 }
 
 pub(crate) fn vote_request_to_wire(request: &VoteRequest<TypeConfig>) -> proto::Vote {
     proto::Vote {
         ballot: Some(vote_to_wire(&request.vote)),
         last_log: request.last_log_id.as_ref().map(log_id_to_wire),
-        leadership_transfer: request.leadership_transfer,
+        leadership_transfer: request.leadership_transfer_from.is_some(),
         takeover: false,
     }
 }
 
-pub(crate) fn vote_request_from_wire(vote: &proto::Vote) -> Result<VoteRequest<TypeConfig>, Malformed> {
+/// Decodes a vote request for a voter whose own vote is `current`.
+///
+/// openraft lets a transfer bypass only the lease of the leader that handed over, which the message does not name. That
+/// leader's term is the one before the candidate's, so a delayed request cannot end the lease of a later term.
+pub(crate) fn vote_request_from_wire(vote: &proto::Vote, current: Vote) -> Result<VoteRequest<TypeConfig>, Malformed> {
     let ballot = vote_from_wire(vote.ballot.as_ref())?;
     let mut request = VoteRequest::new(ballot, vote.last_log.as_ref().map(log_id_from_wire));
-    request.leadership_transfer = vote.leadership_transfer;
+    let is_next_term = current.leader_id.term.checked_add(1) == Some(ballot.leader_id.term);
+    request.leadership_transfer_from = (vote.leadership_transfer && is_next_term).then_some(current);
     Ok(request)
 }
 
@@ -215,7 +234,66 @@ pub(crate) fn refused(reason: Reason, detail: impl Into<String>) -> ResponseBody
 
 #[cfg(test)]
 mod tests {
+    use std::collections::{BTreeMap, BTreeSet};
+
+    use super::proto::append_reply::Outcome;
     use super::*;
+    use crate::types::Peer;
+
+    fn log_id(index: u64) -> LogId {
+        LogId::new(LeaderId { term: 1, node_id: 1 }, index)
+    }
+
+    #[test]
+    fn a_membership_has_golden_bytes() {
+        let peers = BTreeMap::from([(7_u64, Peer { address: "a:1".into() })]);
+        let membership = Membership::new(vec![BTreeSet::from([7])], peers).unwrap();
+        let entry = Entry::new(log_id(3), EntryPayload::Membership(membership));
+        // One set of one voter, then one peer with an address of three bytes.
+        let mut golden = [1_u64, 1, 7, 1, 7, 3].map(u64::to_le_bytes).concat();
+        golden.extend_from_slice(b"a:1");
+        let sent = entry_to_wire(&entry).unwrap();
+        assert_eq!(sent.payload, Some(proto::entry::Payload::Membership(golden.into())));
+        assert_eq!(entry_from_wire(sent).unwrap(), entry);
+    }
+
+    #[test]
+    fn a_reply_is_read_against_the_append_that_it_answers() {
+        let (previous, last) = (Some(log_id(3)), Some(log_id(6)));
+        let conflict = AppendError::Conflict { log_id: log_id(3), hint: None };
+        let higher = Vote::new(2, 2);
+        let cases: [(AppendResult<TypeConfig>, Outcome); 3] = [
+            (Ok(last), Outcome::Success(true)),
+            (Err(conflict), Outcome::Conflict(true)),
+            (Err(AppendError::HigherVote(higher)), Outcome::HigherBallot(vote_to_wire(&higher))),
+        ];
+        for (result, outcome) in cases {
+            let reply = append_reply_to_wire(&result);
+            assert_eq!(reply.outcome, Some(outcome));
+            assert_eq!(append_reply_from_wire(&reply, previous, last), Ok(result));
+        }
+        let read = |outcome, previous| {
+            append_reply_from_wire(&proto::AppendReply { outcome: Some(outcome), admission: 0 }, previous, last)
+        };
+        let partial = |index| Outcome::Partial(log_id_to_wire(&log_id(index)));
+        assert_eq!(read(partial(4), previous), Ok(Ok(Some(log_id(4)))));
+        assert!(read(partial(2), previous).is_err());
+        assert!(read(partial(7), previous).is_err());
+        assert!(read(Outcome::Conflict(true), None).is_err());
+    }
+
+    #[test]
+    fn a_transfer_bypasses_only_the_lease_of_the_term_before() {
+        let bypassed = |leadership_transfer, current| {
+            let plain = vote_request_to_wire(&VoteRequest::new(Vote::new(5, 2), None));
+            let vote = proto::Vote { leadership_transfer, ..plain };
+            vote_request_from_wire(&vote, current).unwrap().leadership_transfer_from
+        };
+        let leader = Vote::new_committed(4, 1);
+        assert_eq!(bypassed(true, leader), Some(leader));
+        assert_eq!(bypassed(false, leader), None);
+        assert_eq!(bypassed(true, Vote::new_committed(5, 1)), None);
+    }
 
     #[test]
     fn an_entry_does_not_keep_the_buffer_that_it_arrived_in() {

@@ -7,7 +7,7 @@ use futures::stream;
 
 use super::*;
 use crate::log_engine::{LogEngine, LogOptions};
-use crate::types::{Batch, Entry, LeaderId};
+use crate::types::{Batch, Entry, LeaderId, Membership};
 
 /// Notes the commands of each call, and answers `replies_missing` fewer than it should.
 #[derive(Default)]
@@ -52,7 +52,7 @@ fn open(dir: &Path, recorder: &Arc<Recorder>, options: ApplyOptions) -> StateMac
     StateMachineStore::open(log, recorder.clone(), dir.to_owned(), options, SnapshotOptions::default()).unwrap()
 }
 
-fn entry(index: u64, payload: EntryPayload<Batch, u64, crate::types::Peer>) -> Entry {
+fn entry(index: u64, payload: EntryPayload<Batch, Membership>) -> Entry {
     Entry { log_id: LogId::new(LeaderId { term: 1, node_id: 1 }, index), payload }
 }
 

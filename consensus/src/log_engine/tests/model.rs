@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use openraft::RaftLogReader;
 use openraft::storage::RaftLogStorage;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::types::Vote;
