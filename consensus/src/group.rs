@@ -54,7 +54,6 @@ pub(crate) struct GroupParts {
     pub(crate) counters: Arc<GroupCounters>,
     pub(crate) commit_wanted: CommitWanted,
     pub(crate) room: Arc<SharedRoom>,
-    pub(crate) abstains_until: Instant,
     pub(crate) lease: Arc<Lease>,
 }
 
@@ -67,8 +66,6 @@ pub(crate) struct GroupInner {
     pub(crate) peers: Arc<PeerContext>,
     pub(crate) receiver: SnapshotReceiver,
     pub(crate) room: Arc<SharedRoom>,
-    /// Until then a leader may rely on what this replica answered before it was started again.
-    pub(crate) abstains_until: Instant,
     pub(crate) lease: Arc<Lease>,
     proposer: Proposer,
     reads: ReadIndex,
@@ -80,7 +77,7 @@ pub(crate) struct GroupInner {
 impl Group {
     /// Starts the tasks of a group around its running Raft, on `runtime`.
     pub(crate) fn start(parts: GroupParts, proposals: ProposalOptions, runtime: &Handle) -> Self {
-        let GroupParts { id, raft, log, state, peers, counters, commit_wanted, room, abstains_until, lease } = parts;
+        let GroupParts { id, raft, log, state, peers, counters, commit_wanted, room, lease } = parts;
         let proposer = Proposer::new(raft.clone(), proposals, counters.clone(), runtime.clone());
         let (reads, rounds) = ReadIndex::new(id, raft.clone(), &peers, counters.clone(), commit_wanted, room.clone());
         for round in rounds {
@@ -98,7 +95,6 @@ impl Group {
             peers,
             receiver,
             room,
-            abstains_until,
             lease,
             proposer,
             reads,

@@ -13,7 +13,6 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use openraft::RaftLogReader;
 use parking_lot::{Mutex, RwLock};
 use tokio::runtime::{Handle, Runtime};
 use tokio::task::JoinHandle;
@@ -301,11 +300,7 @@ impl HostInner {
 
     async fn open(&self, id: GroupId, state: Arc<dyn StateMachine>) -> Result<Group, HostError> {
         let options = &self.options;
-        let mut log = self.log.group(id);
-        let mut abstains_until = Instant::now();
-        if log.read_vote().await?.is_some() {
-            abstains_until += options.raft.read_lease();
-        }
+        let log = self.log.group(id);
         let opening = {
             let (log, apply, snapshots) = (log.clone(), options.apply.clone(), options.snapshots.clone());
             let folder = options.snapshot_dir.join(id.0.to_string());
@@ -339,7 +334,6 @@ impl HostInner {
             counters,
             commit_wanted,
             room: self.room.clone(),
-            abstains_until,
             lease,
         };
         Ok(Group::start(parts, options.proposals.clone(), &self.runtime))

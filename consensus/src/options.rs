@@ -37,9 +37,9 @@ pub struct RaftOptions {
 impl RaftOptions {
     /// How long after a quorum's answer a leader may read without asking again.
     ///
-    /// The answer is a promise to elect nobody else for a while, and a restart forgets it. So a member that has just
-    /// started gives no vote for this long (Ongaro's dissertation, 6.4.1). It is less than the leader's lease so that
-    /// this delays no election: members that start together do not stand for one any sooner.
+    /// The answer is a promise to elect nobody else for `election_max`. A member keeps it across a restart, because
+    /// openraft starts that lease again when the stored vote names another node as the leader (Ongaro's dissertation,
+    /// 6.4.1). A takeover waits only for this shorter time.
     pub(crate) fn read_lease(&self) -> Duration {
         self.election_min
     }

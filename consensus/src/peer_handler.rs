@@ -3,7 +3,6 @@
 use crate::quarantine::QUARANTINED;
 use crate::takeover;
 use openraft::errors::RaftError;
-use tokio::time::Instant;
 
 use crate::disk_room::DiskRoom;
 use crate::group::Group;
@@ -80,13 +79,6 @@ fn no_room() -> Refusal {
 async fn vote(group: &Group, vote: &proto::Vote, only_asking: bool) -> Answer {
     let current = takeover::current_vote(group);
     let mut request = wire::vote_request_from_wire(vote, current)?;
-    // A leader that hands over has given up its lease.
-    if !vote.leadership_transfer && Instant::now() < group.inner.abstains_until {
-        return Err(Refusal {
-            reason: Reason::Busy,
-            detail: "this node has just started, and its previous leader may still hold a lease".to_owned(),
-        });
-    }
     let response = if only_asking && vote.takeover {
         takeover::answer_poll(group, &request)
     } else if only_asking {
