@@ -27,8 +27,38 @@ pub fn parse(text: &str) -> Result<Value, ParseError> {
 }
 
 /// Parses `text` as a `T`. An empty text is `null`.
+///
+/// A string may contain a raw tab or line break, as the `config.json` of a deployed function may.
 pub fn parse_as<T: DeserializeOwned>(text: &str) -> Result<T, ParseError> {
-    jsonc_parser::parse_to_serde_value(text.trim_start_matches(MARK), &OPTIONS)
+    let text = text.trim_start_matches(MARK);
+    let parse = |text: &str| jsonc_parser::parse_to_serde_value::<T>(text, &OPTIONS);
+    // Only the first error has a position in the original text.
+    parse(text).or_else(|error| parse(&escape_controls(text)).map_err(|_| error))
+}
+
+/// `text` with the control characters in its strings escaped.
+fn escape_controls(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    let (mut rest, mut in_string) = (text, false);
+    while let Some(first) = rest.chars().next() {
+        let through = |end: &str| rest[2..].find(end).map_or(rest.len(), |at| 2 + at + end.len());
+        let length = match (in_string, rest.as_bytes()) {
+            (true, [b'\\', b'\\' | b'"', ..]) => 2,
+            (false, [b'/', b'/', ..]) => through("\n"),
+            (false, [b'/', b'*', ..]) => through("*/"),
+            _ => first.len_utf8(),
+        };
+        in_string ^= first == '"';
+        if in_string && first < ' ' {
+            escaped.push_str("\\u00");
+            escaped
+                .extend([4, 0].into_iter().filter_map(|shift| char::from_digit((u32::from(first) >> shift) & 15, 16)));
+        } else {
+            escaped.push_str(&rest[..length]);
+        }
+        rest = &rest[length..];
+    }
+    escaped
 }
 
 #[cfg(test)]
@@ -44,6 +74,12 @@ mod tests {
         assert_eq!(parse(text).unwrap(), expected);
         assert_eq!(parse(" \n// nothing\n").unwrap(), json!({}));
         assert_eq!(parse("[1 /**/ , /* , */]").unwrap(), json!([1]));
+    }
+
+    #[test]
+    fn a_string_may_contain_control_characters() {
+        let text = "{ // \"\n\t\"a\": \"\\\"\t名\\\\\", /* \" */\n\"b\": \"//\r\n\" }";
+        assert_eq!(parse(text).unwrap(), json!({"a": "\"\t名\\", "b": "//\r\n"}));
     }
 
     #[test]
