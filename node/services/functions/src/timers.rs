@@ -21,6 +21,7 @@
 //! | `turn` | processes one due time, from claiming it to advancing to the next |
 //! | `environment` | runs the due timers of an environment |
 
+mod dialect;
 mod environment;
 mod schedule;
 mod turn;

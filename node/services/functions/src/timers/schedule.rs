@@ -11,12 +11,14 @@
 
 use std::sync::LazyLock;
 
-use chrono::{DateTime, Datelike as _, NaiveDate, Utc};
 use croner::Cron;
 use croner::parser::{CronParser, Seconds, Year};
 use jiff::Timestamp;
+use jiff::civil::DateTime;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 use yunbase_base::functions::limits::CRON_BYTES_MAX;
+
+use super::dialect;
 
 /// The default time zone, as in CloudBase.
 pub(crate) const DEFAULT_ZONE: &str = "Asia/Shanghai";
@@ -28,17 +30,18 @@ static PARSER: LazyLock<CronParser> =
 /// A timer's times, in order.
 pub(super) struct Schedule {
     cron: Cron,
-    /// Whether the day is `LW`, which `cron` cannot express: it then matches every day.
-    last_weekday: bool,
+    is_hourly: bool,
     zone: TimeZone,
 }
 
 impl Schedule {
     /// Reads the fields and the name of the zone; the error says what is wrong with them.
     pub(super) fn parse(cron: &str, zone: &str) -> Result<Self, String> {
-        let fields = cron.split_ascii_whitespace().count();
-        if fields != 7 || !cron.is_ascii() || cron.len() > CRON_BYTES_MAX {
-            let completed = match fields {
+        let fields: Vec<&str> = cron.split_ascii_whitespace().collect();
+        let count = fields.len();
+        let fields = <[&str; 7]>::try_from(fields).ok().filter(|_| cron.is_ascii() && cron.len() <= CRON_BYTES_MAX);
+        let Some(fields) = fields else {
+            let completed = match count {
                 5 => Some(format!("0 {} *", cron.trim())),
                 6 => Some(format!("{} *", cron.trim())),
                 _ => None,
@@ -48,28 +51,22 @@ impl Schedule {
                 |completed| format!("so write `{cron}` as `{completed}`"),
             );
             return Err(format!(
-                "a cron expression requires seven fields (second, minute, hour, day, month, day of the week, year), {remedy}; found {fields}"
+                "a cron expression requires seven fields (second, minute, hour, day, month, day of the week, year), {remedy}; found {count}"
             ));
-        }
+        };
         let name = match zone {
             "" => DEFAULT_ZONE,
             zone => zone,
         };
-        let mut fields: Vec<&str> = cron.split_ascii_whitespace().collect();
-        let last_weekday = fields[3].eq_ignore_ascii_case("LW");
-        if last_weekday {
-            if !matches!(fields[5], "*" | "?") {
-                return Err(format!(
-                    "invalid cron expression `{cron}`: with `LW`, the day of the week must be `?` or `*`"
-                ));
-            }
-            fields[3] = "*";
+        if fields[3].eq_ignore_ascii_case("LW") && !matches!(fields[5], "*" | "?") {
+            return Err(format!("invalid cron expression `{cron}`: with `LW`, the day of the week must be `?` or `*`"));
         }
+        let parsed = PARSER
+            .parse(&dialect::for_croner(fields))
+            .map_err(|error| format!("invalid cron expression `{cron}`: {error}"))?;
         Ok(Self {
-            last_weekday,
-            cron: PARSER
-                .parse(&fields.join(" "))
-                .map_err(|error| format!("invalid cron expression `{cron}`: {error}"))?,
+            is_hourly: parsed.pattern.hours.values().len() == 24,
+            cron: parsed,
             zone: ZONES.get(name).map_err(|_| {
                 let name: String = name.chars().take(64).collect();
                 format!("unknown time zone `{name}`; use a name such as {DEFAULT_ZONE}")
@@ -81,7 +78,7 @@ impl Schedule {
     pub(super) fn next(&self, after_ms: i64) -> Option<i64> {
         // Times are whole seconds: the next one is after the second that `after_ms` lies in.
         let after = Timestamp::from_second(after_ms.div_euclid(1000)).ok()?;
-        let next = match self.cron.pattern.hours.is_all_set() {
+        let next = match self.is_hourly {
             true => self.next_by_time(after),
             false => self.next_by_clock(after),
         }?;
@@ -89,13 +86,8 @@ impl Schedule {
     }
 
     /// The next local time that matches all fields.
-    fn next_on_clock(&self, from: DateTime<Utc>, inclusive: bool) -> Option<DateTime<Utc>> {
-        let mut found = self.cron.find_next_occurrence(&from, inclusive).ok()?;
-        while self.last_weekday && !is_last_weekday(found.date_naive()) {
-            let next_day = found.date_naive().succ_opt()?.and_hms_opt(0, 0, 0)?.and_utc();
-            found = self.cron.find_next_occurrence(&next_day, true).ok()?;
-        }
-        Some(found)
+    fn next_on_clock(&self, from: DateTime, inclusive: bool) -> Option<DateTime> {
+        self.cron.find_next_occurrence(&from, inclusive).ok()
     }
 
     /// The next due time of a timer for every hour: local time determines only which seconds of an hour are due.
@@ -103,9 +95,8 @@ impl Schedule {
         let (mut after, mut inclusive) = (after, false);
         loop {
             let offset = self.zone.to_offset(after);
-            let found = on_clock(offset, after)
-                .and_then(|from| self.next_on_clock(from, inclusive))
-                .and_then(|found| instant(offset, found));
+            let found =
+                self.next_on_clock(offset.to_datetime(after), inclusive).and_then(|found| instant(offset, found));
             let change = self.zone.following(after).next();
             match (found, change) {
                 (Some(found), Some(change)) if found >= change.timestamp() => {
@@ -118,11 +109,10 @@ impl Schedule {
 
     /// The next time of a timer that names its hours.
     fn next_by_clock(&self, after: Timestamp) -> Option<Timestamp> {
-        let mut clock = on_clock(self.zone.to_offset(after), after)?;
+        let mut clock = self.zone.to_offset(after).to_datetime(after);
         loop {
             clock = self.next_on_clock(clock, false)?;
-            let wall = Offset::UTC.to_datetime(instant(Offset::UTC, clock)?);
-            let found = match self.zone.to_ambiguous_timestamp(wall).offset() {
+            let found = match self.zone.to_ambiguous_timestamp(clock).offset() {
                 AmbiguousOffset::Unambiguous { offset } => instant(offset, clock)?,
                 AmbiguousOffset::Fold { before, .. } => instant(before, clock)?,
                 AmbiguousOffset::Gap { after, .. } => {
@@ -139,21 +129,9 @@ impl Schedule {
     }
 }
 
-/// Whether `day` is the last of its month from Monday to Friday.
-fn is_last_weekday(day: NaiveDate) -> bool {
-    let rest_of_month = day.iter_days().take_while(|later| later.month() == day.month());
-    let weekdays = rest_of_month.filter(|later| later.weekday().number_from_monday() <= 5);
-    weekdays.last() == Some(day)
-}
-
-/// The local time at `instant` with `offset`, represented as UTC.
-fn on_clock(offset: Offset, instant: Timestamp) -> Option<DateTime<Utc>> {
-    DateTime::from_timestamp(instant.as_second() + i64::from(offset.seconds()), 0)
-}
-
 /// When clocks with `offset` show `clock`.
-fn instant(offset: Offset, clock: DateTime<Utc>) -> Option<Timestamp> {
-    Timestamp::from_second(clock.timestamp() - i64::from(offset.seconds())).ok()
+fn instant(offset: Offset, clock: DateTime) -> Option<Timestamp> {
+    offset.to_timestamp(clock).ok()
 }
 
 #[cfg(test)]
@@ -239,6 +217,9 @@ mod tests {
             ("0 0 9 * * *", "", "found 6"),
             ("@daily", "", "found 1"),
             ("0 0 25 * * * *", "", "invalid cron expression"),
+            ("0 /5 * * * * *", "", "invalid cron expression"),
+            ("0 , * * * * *", "", "invalid cron expression"),
+            ("0 0 0 ? * L *", "", "invalid cron expression"),
             ("0 0 9 * * * *", "Asia/Nowhere", "unknown time zone"),
         ] {
             let refused = Schedule::parse(cron, zone).err().unwrap();
@@ -259,6 +240,45 @@ mod tests {
                 })
                 .collect();
             let _ = Schedule::parse(&fields.join(" "), "UTC");
+        }
+    }
+
+    #[test]
+    fn steps_start_at_their_value_and_run_to_the_end_of_the_field() {
+        let after = "2026-01-01T00:00:00Z";
+        assert_eq!(due("0 0/5 * * * ? *", "UTC", after, 2), ["2026-01-01T00:05:00Z", "2026-01-01T00:10:00Z"]);
+        assert_eq!(due("50/7 0 0 * * * *", "UTC", after, 2), ["2026-01-01T00:00:50Z", "2026-01-01T00:00:57Z"]);
+        assert_eq!(due("0 0 0 1 1 * */2", "UTC", after, 2), ["2027-01-01T00:00:00Z", "2029-01-01T00:00:00Z"]);
+        assert_eq!(due("0 0 0 1 1 * 2026/2", "UTC", after, 2), ["2028-01-01T00:00:00Z", "2030-01-01T00:00:00Z"]);
+    }
+
+    #[test]
+    fn day_fields_choose_these_days() {
+        // January 2026 begins on a Thursday.
+        let cases: [(&str, &str, &[u8]); 18] = [
+            ("?", "5/2", &[2, 4, 9, 11, 16, 18, 23, 25, 30]),
+            ("?", "fri/2#1", &[2, 4]),
+            ("?", "SAT-SUN", &[3, 4, 10, 11, 17, 18, 24, 25, 31]),
+            ("1-3", "+SUN-SUN", &[1, 2, 3]),
+            ("1-7", "+MON/3", &[1, 4, 5]),
+            ("?", "7#2", &[11]),
+            ("?", "FRIL", &[30]),
+            ("?", "5#2L", &[30]),
+            ("?", "0L", &[25]),
+            ("?", "7L", &[25]),
+            ("?", "1#1,L", &[5]),
+            ("?", "JAN#1", &[5]),
+            ("L", "?", &[31]),
+            ("3W,18W5", "?", &[2, 19]),
+            ("10/10", "1#1", &[5, 10, 20, 30]),
+            (",5,,6,", "*", &[5, 6]),
+            ("15", "L", &[15]),
+            (",", "1#1", &[5]),
+        ];
+        for (day, weekday, days) in cases {
+            let cron = format!("0 0 0 {day} JAN {weekday} 2026");
+            let expected: Vec<String> = days.iter().map(|day| format!("2026-01-{day:02}T00:00:00Z")).collect();
+            assert_eq!(due(&cron, "UTC", "2025-12-31T00:00:00Z", 31), expected, "{cron}");
         }
     }
 
