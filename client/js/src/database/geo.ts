@@ -16,7 +16,7 @@ export abstract class Geometry {
 
 /** The elements of a list, or the coordinates of a GeoJSON object. */
 function elementsOf(type: string, given: unknown, countMin: number): unknown[] {
-  const source: unknown = given instanceof Geometry ? given.toJSON() : given;
+  const source = given instanceof Geometry ? given.toJSON() : given;
   const elements = isObject(source) && source.type === type ? source.coordinates : source;
   if (!isList(elements) || elements.length < countMin) throw wrongType(`a ${type}`, `GeoJSON or an array of at least ${countMin} elements`);
   return elements;

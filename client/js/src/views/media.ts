@@ -27,7 +27,7 @@ function withUrls(value: unknown, views: Views): unknown {
     return converted.some((item, index) => item !== value[index]) ? converted : value;
   }
   if (!isObject(value)) return views.url(value);
-  let options: Members = value;
+  let options = value;
   for (const name of FILE_MEMBERS) {
     const converted = withUrls(value[name], views);
     if (converted !== value[name]) options = { ...options, [name]: converted };
