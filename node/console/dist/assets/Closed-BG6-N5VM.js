@@ -1,1 +1,0 @@
-import{t as e}from"./lock-CL4DqAfL.js";import{t}from"./useTranslation-CoX693e3.js";import{t as n}from"./notes-DWySsgB-.js";import{a as r}from"./i18nInstance-DzrtCIcp.js";var i=r();function a({reason:r}){let{t:a}=t(`shell`);return i.jsx(n,{icon:e,title:a(`closed`),children:r})}export{a as t};

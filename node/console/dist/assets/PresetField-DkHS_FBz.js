@@ -1,1 +1,0 @@
-import{t as e}from"./useTranslation-CoX693e3.js";import{r as t}from"./fields-Bms2cXwP.js";import{a as n}from"./i18nInstance-DzrtCIcp.js";var r=n();function i({choices:n,value:i,onChange:a}){let{t:o}=e(`enter`),s=(e,t)=>o(`preset.${e}.${t}`);return r.jsx(t,{label:o(`preset.label`),hint:s(`texts`,i),options:n.map(e=>({id:e,label:s(`names`,e)})),value:i,onChange:a})}export{i as t};

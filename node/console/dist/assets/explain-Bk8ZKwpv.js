@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-B4kj7LpG.js";

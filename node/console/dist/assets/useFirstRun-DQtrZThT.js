@@ -1,1 +1,0 @@
-import{n as e}from"./rolldown-runtime-Dl_DZoUm.js";import{t}from"./react-C-Xa7mcb.js";import{u as n}from"./call-OEpGIvg_.js";var r=e(t(),1);function i(){let[e,t]=r.useState();return r.useEffect(()=>{n(`Operators/FirstRun`,{}).then(({waiting:e})=>t(e),()=>void 0)},[]),e}export{i as t};

@@ -1,0 +1,1 @@
+import{n}from"./rolldown-runtime-Dl_DZoUm.js";import{t}from"./react-bDgq_4lq.js";var e=n(t(),1);function r(n,t=300){let[r,i]=e.useState(n);return e.useEffect(()=>{let e=setTimeout(()=>i(n),t);return()=>clearTimeout(e)},[n,t]),r}export{r as t};
