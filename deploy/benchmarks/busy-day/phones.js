@@ -171,4 +171,4 @@ class Phones {
   }
 }
 
-module.exports = { Phones };
+exports.Phones = Phones;

@@ -184,4 +184,5 @@ class Peer {
   }
 }
 
-module.exports = { Cluster, Peer };
+exports.Cluster = Cluster;
+exports.Peer = Peer;

@@ -156,4 +156,4 @@ class Customers {
   }
 }
 
-module.exports = { Customers };
+exports.Customers = Customers;

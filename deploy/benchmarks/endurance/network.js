@@ -55,4 +55,4 @@ class Network {
   }
 }
 
-module.exports = { Network };
+exports.Network = Network;

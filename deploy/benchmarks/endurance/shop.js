@@ -195,4 +195,10 @@ class OpenShop extends Shop {
   }
 }
 
-module.exports = { APP, ORDER_PREFIX, OpenShop, STOCK, hash, signIn, waitFor };
+exports.APP = APP;
+exports.ORDER_PREFIX = ORDER_PREFIX;
+exports.OpenShop = OpenShop;
+exports.STOCK = STOCK;
+exports.hash = hash;
+exports.signIn = signIn;
+exports.waitFor = waitFor;

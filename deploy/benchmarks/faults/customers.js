@@ -185,4 +185,4 @@ class Customers {
   }
 }
 
-module.exports = { Customers };
+exports.Customers = Customers;

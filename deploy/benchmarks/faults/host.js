@@ -75,7 +75,7 @@ class Host {
 
   /**
    * Changes a setting of the shim. Returns the repair, which tells whether any call was affected.
-   * @param {keyof SHIM_WORDS} setting
+   * @param {keyof typeof SHIM_WORDS} setting
    * @param {number} seconds
    */
   disturb(setting, seconds) {
@@ -118,4 +118,5 @@ class Host {
   }
 }
 
-module.exports = { Host, compileShim };
+exports.Host = Host;
+exports.compileShim = compileShim;

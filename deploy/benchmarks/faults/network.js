@@ -51,4 +51,6 @@ class Network {
   }
 }
 
-module.exports = { BRIDGE, HOSTS, Network };
+exports.BRIDGE = BRIDGE;
+exports.HOSTS = HOSTS;
+exports.Network = Network;

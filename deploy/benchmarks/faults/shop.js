@@ -168,4 +168,7 @@ class Shop {
   }
 }
 
-module.exports = { APPID, ENV, ORDER_FUNCTION, Shop };
+exports.APPID = APPID;
+exports.ENV = ENV;
+exports.ORDER_FUNCTION = ORDER_FUNCTION;
+exports.Shop = Shop;

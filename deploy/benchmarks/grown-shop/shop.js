@@ -126,4 +126,6 @@ async function startCopy(options) {
   return start(options);
 }
 
-module.exports = { GrownShop, prepare, startCopy };
+exports.GrownShop = GrownShop;
+exports.prepare = prepare;
+exports.startCopy = startCopy;

@@ -73,4 +73,4 @@ class MongoDb {
   }
 }
 
-module.exports = { MongoDb };
+exports.MongoDb = MongoDb;

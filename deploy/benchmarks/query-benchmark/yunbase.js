@@ -135,4 +135,4 @@ function operation({ op, filter, sort, skip, limit, pipeline, update }) {
   return { [op]: { collection: 'orders', ...Object.fromEntries(given) } };
 }
 
-module.exports = { Yunbase };
+exports.Yunbase = Yunbase;

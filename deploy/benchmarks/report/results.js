@@ -94,4 +94,11 @@ function latencyTable(peer, pairs) {
   return table(['Work', 'yunbase p50 / p99, ms', `${peer} p50 / p99, ms`], rows);
 }
 
-module.exports = { Results, cpuUs, errors, latency, latencyTable, mean, ratio, ratioWithRounds };
+exports.Results = Results;
+exports.cpuUs = cpuUs;
+exports.errors = errors;
+exports.latency = latency;
+exports.latencyTable = latencyTable;
+exports.mean = mean;
+exports.ratio = ratio;
+exports.ratioWithRounds = ratioWithRounds;

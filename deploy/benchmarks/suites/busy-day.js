@@ -69,8 +69,8 @@ function report(results) {
   const tables = (modes) => paragraphs(...[1, 3].flatMap((nodes) => modes.map((mode) => section(results, nodes, mode))));
   // The page shows the mode that `yunbase setup` turns on.
   const shared = tables(['shared']);
-  const failures = results.all.flatMap(({ name, nodes, mode = name, row, failures = {} }) =>
-    Object.entries(failures).map(([code, { count, example }]) => `row ${row}, ${mode}, cluster of ${nodes}: ${count} × ${code}: ${example}`));
+  const failures = results.all.flatMap(({ name, nodes, mode, row, failures = {} }) =>
+    Object.entries(failures).map(([code, { count, example }]) => `row ${row}, ${mode ?? name}, cluster of ${nodes}: ${count} × ${code}: ${example}`));
   const printed = paragraphs(legend, tables(Object.keys(MODES)), list(failures));
   return { printed, rows: [], sections: { 'busy-day': shared && paragraphs(legend, shared) } };
 }

@@ -116,4 +116,5 @@ class Shop extends Yunbase {
   }
 }
 
-module.exports = { FEW, Shop };
+exports.FEW = FEW;
+exports.Shop = Shop;

@@ -61,7 +61,7 @@ const ACTION = /(?<!trace_denial\(|action: )"((?:auth|database|functions|storage
 /** The files that name the calls of a REST route, in a `match` over all of them. */
 const REST_FILES = { '/v1/database': ['rest/route.rs'], '/v1/storages': ['storage/rest.rs', 'storage/bucket/route.rs'] };
 
-/** @param {keyof REST_FILES} route */
+/** @param {keyof typeof REST_FILES} route */
 const restCalls = (route) => REST_FILES[route].flatMap((file) => all(source(`${GATEWAY}/${file}`), ACTION)).map((name) => name.replace(/^\w+\./, ''));
 
 /** The actions that the gateway itself carries out. */

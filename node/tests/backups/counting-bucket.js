@@ -74,4 +74,4 @@ class CountingBucket {
   }
 }
 
-module.exports = { CountingBucket };
+exports.CountingBucket = CountingBucket;

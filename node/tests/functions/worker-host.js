@@ -84,7 +84,7 @@ class Host extends EventEmitter {
 
   #listen() {
     let [bytes, at] = [Buffer.alloc(0), SECRET.length];
-    this.#socket.on('error', () => {}).on('data', (chunk) => {
+    this.#socket.on('error', () => {}).on('data', (/** @type {Buffer} */ chunk) => {
       bytes = Buffer.concat([bytes, chunk]);
       while (bytes.length >= at + 9 && bytes.length >= at + 9 + bytes.readUInt32LE(at)) {
         const end = at + 9 + bytes.readUInt32LE(at);

@@ -137,4 +137,4 @@ class Cluster {
 /** @param {Node} node */
 const ready = ({ http, server }) => server.ready(`http://127.0.0.1:${http}`);
 
-module.exports = { Cluster };
+exports.Cluster = Cluster;

@@ -138,4 +138,8 @@ function filesIn(folder) {
   return entries.map((name) => path.join(folder, name)).filter((file) => fs.statSync(file).isFile());
 }
 
-module.exports = { EAGER_COLLECTION, PASSWORD, Site, filesIn, stop };
+exports.EAGER_COLLECTION = EAGER_COLLECTION;
+exports.PASSWORD = PASSWORD;
+exports.Site = Site;
+exports.filesIn = filesIn;
+exports.stop = stop;

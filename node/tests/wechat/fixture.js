@@ -29,7 +29,7 @@ async function setUp(harness, openapi) {
   /** Runs `yunbase auth wechat` without blocking the stand-in. @type {(...words: string[]) => Promise<{stdout: string, stderr: string}>} */
   const cli = (...words) => harness.cliAside('auth', 'wechat', ...words);
 
-  /** @type {(appid: string, secret: string, ...flags: string[]) => ReturnType<cli>} */
+  /** @type {(appid: string, secret: string, ...flags: string[]) => ReturnType<typeof cli>} */
   const setApp = (appid, secret, ...flags) => cli('set', appid, '--secret-file', file('secret', secret), '--base-url', wechat.url, ...flags);
 
   /** Returns the status and the members of the response. @type {(route: string, body: object, token?: string) => Promise<any>} */

@@ -41,7 +41,7 @@ async function viewUrl(caller, name) {
 }
 /** @type {(caller: Caller) => Promise<{url: string, token: string}>} */
 const uploadUrl = async (caller) => (await must(web(caller, 'storage.getUploadMetadata', { path: newName() }))).data;
-/** @type {(caller: Caller, upload: {url: string, token: string}) => ReturnType<send>} */
+/** @type {(caller: Caller, upload: {url: string, token: string}) => ReturnType<typeof send>} */
 const put = (caller, { url, token }) => send(caller, 'PUT', url, { body: 'new', headers: { authorization: token } });
 const signedUrl = (lifeS = 600) => manage('Storage/Link', { env: ENV, path: 'id.gif', lifeS });
 const lastingLink = async () => (await manage('FileLinks/GetLastingLinks', { env: 'gallery', paths: ['id.gif'] })).links[0];

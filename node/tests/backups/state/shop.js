@@ -356,4 +356,7 @@ class Shop {
   }
 }
 
-module.exports = { PASSWORD, PRELUDE, Shop, bearer };
+exports.PASSWORD = PASSWORD;
+exports.PRELUDE = PRELUDE;
+exports.Shop = Shop;
+exports.bearer = bearer;

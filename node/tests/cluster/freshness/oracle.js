@@ -46,4 +46,5 @@ class History {
   }
 }
 
-module.exports = { FUNCTION_LAG_MS, History };
+exports.FUNCTION_LAG_MS = FUNCTION_LAG_MS;
+exports.History = History;

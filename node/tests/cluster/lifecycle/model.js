@@ -236,4 +236,9 @@ class Model {
   }
 }
 
-module.exports = { EDITOR, FUNCTION, Model, NAMES, REFUSED, erase };
+exports.EDITOR = EDITOR;
+exports.FUNCTION = FUNCTION;
+exports.Model = Model;
+exports.NAMES = NAMES;
+exports.REFUSED = REFUSED;
+exports.erase = erase;

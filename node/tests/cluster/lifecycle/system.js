@@ -167,4 +167,9 @@ const claims = (credentials) => JSON.parse(Buffer.from(credentials.access_token.
 /** @param {any[]} backups @param {string} at @returns {string[]} */
 const timelinesAt = (backups, at) => [...new Set(backups.filter((backup) => backup.from <= at && at <= backup.until).map(({ timeline }) => timeline))];
 
-module.exports = { APP, CLOCK_ERROR_MS, System, claims, refusal, timelinesAt };
+exports.APP = APP;
+exports.CLOCK_ERROR_MS = CLOCK_ERROR_MS;
+exports.System = System;
+exports.claims = claims;
+exports.refusal = refusal;
+exports.timelinesAt = timelinesAt;

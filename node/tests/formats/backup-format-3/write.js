@@ -12,7 +12,7 @@ const { backup, bootstrap, cli, execute } = require('./operator');
 
 const ARCHIVE = path.join(__dirname, 'repository.tar.gz');
 
-/** @param {keyof STAGES} stage */
+/** @param {keyof typeof STAGES} stage */
 async function change(stage) {
   for (const number of STAGES[stage]) {
     await cli('db', 'update', 'orders', JSON.stringify({ _id: idOf(number) }), JSON.stringify({ $set: { text: order(number, stage).text, stage } }), '--upsert');

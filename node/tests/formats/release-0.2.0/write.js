@@ -104,7 +104,7 @@ async function writeData() {
   });
 }
 
-/** Writes the name of a stage to a document, a file, a function, the site and the policy. @param {keyof STAGES} stage */
+/** Writes the name of a stage to a document, a file, a function, the site and the policy. @param {keyof typeof STAGES} stage */
 async function writeStage(stage) {
   await execute({ update: { collection: 'orders', filter: { _id: 'updated' }, update: { $set: { sku: stage } } } });
   await execute({ setAccess: { collection: 'orders', access: { mode: STAGES[stage].mode } } });

@@ -29,15 +29,17 @@ class Module {
   imports = [];
   /** @type {Definition[]} */
   impls = [];
+  /** @type {Module} */
+  root;
+  /** @type {Map<string, Token[]>} */
+  macros;
 
   /** @param {Workspace} workspace @param {string} crateFolder @param {Module} [parent] */
   constructor(workspace, crateFolder, parent) {
     this.workspace = workspace;
     this.crateFolder = crateFolder;
     this.parent = parent;
-    /** @type {Module} */
     this.root = parent?.root ?? this;
-    /** @type {Map<string, Token[]>} */
     this.macros = new Map(parent?.macros);
     workspace.modules.push(this);
   }
@@ -137,4 +139,6 @@ class Workspace {
   }
 }
 
-module.exports = { Module, Workspace, isPrivate };
+exports.Module = Module;
+exports.Workspace = Workspace;
+exports.isPrivate = isPrivate;

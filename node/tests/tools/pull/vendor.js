@@ -251,4 +251,5 @@ async function startVendor(options) {
   return vendor;
 }
 
-module.exports = { Vendor, startVendor };
+exports.Vendor = Vendor;
+exports.startVendor = startVendor;

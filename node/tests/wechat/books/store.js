@@ -254,4 +254,4 @@ class Store extends Shop {
   }
 }
 
-module.exports = { Store };
+exports.Store = Store;

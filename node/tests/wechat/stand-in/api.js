@@ -87,6 +87,7 @@ const ENDPOINTS = {
  * The argument of an endpoint; `undefined` if the body is not JSON.
  * @param {Request} request
  * @param {string} kind
+ * @returns {Promise<any>}
  */
 async function argumentOf({ query, headers, body }, kind) {
   if (kind === 'GET') return query;

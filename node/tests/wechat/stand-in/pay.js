@@ -290,4 +290,4 @@ class Pay {
   }
 }
 
-module.exports = { Pay };
+exports.Pay = Pay;

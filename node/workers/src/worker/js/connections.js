@@ -32,7 +32,7 @@ const frames = load('./frames');
  * @property {Scope} scope The last one that used it.
  * @property {wire.Follower | null} [follower] Absent before the first bytes, and `null` for an unknown protocol.
  * @property {Call | null} [sender] Of the outstanding requests, or else of the last. `null` if that is not one known call.
- * @property {Estimate} estimate
+ * @property {InstanceType<typeof Estimate>} estimate
  * @property {boolean} [isOfFetch] It carries HTTP/1 for `fetch` or the package `undici`.
  * @property {import('node:http2').Http2Session} [session] It carries HTTP/2.
  * @property {boolean} [isClosed]

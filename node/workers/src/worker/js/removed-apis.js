@@ -6,7 +6,7 @@ const util = require('node:util');
 /**
  * The key and IV that OpenSSL's EVP_BytesToKey derives from a password, with MD5, one round and no salt.
  * @param {string} algorithm
- * @param {crypto.BinaryLike} password
+ * @param {string | NodeJS.ArrayBufferView} password
  * @returns {[Buffer, Buffer | null]}
  */
 function derive(algorithm, password) {
@@ -19,7 +19,7 @@ function derive(algorithm, password) {
   return [bytes.subarray(0, keyLength), ivLength > 0 ? bytes.subarray(keyLength, keyLength + ivLength) : null];
 }
 
-/** @type {Record<string, (algorithm: string, password: crypto.BinaryLike, options?: object) => unknown>} */
+/** @type {Record<string, (algorithm: string, password: string | NodeJS.ArrayBufferView, options?: object) => unknown>} */
 const CRYPTO = {
   createCipher: (algorithm, password, options) => crypto.createCipheriv(algorithm, ...derive(algorithm, password), options),
   createDecipher: (algorithm, password, options) => crypto.createDecipheriv(algorithm, ...derive(algorithm, password), options),

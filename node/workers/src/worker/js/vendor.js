@@ -26,13 +26,14 @@ const isGateway = (host, allowedHosts = []) =>
  */
 function guard(isRerouted) {
   const { setHeader } = http.OutgoingMessage.prototype;
-  /** @type {(this: http.ClientRequest, ...args: Parameters<typeof setHeader>) => any} */
+  /** @this {http.ClientRequest} */
   http.ClientRequest.prototype.setHeader = function setGuardedHeader(name, value) {
     if (String(name).toLowerCase() === 'authorization' && HOSTS.test(this.host) && OWN_KEY.test(String(value)) && !isRerouted(this.host)) {
       const message = `the request to ${this.host} was not sent, because it is signed with the function's yunbase key; @cloudbase/manager-node is not supported, and for Tencent Cloud's other services the SDK needs a key of the vendor`;
       throw Object.assign(new Error(message), { code: 'EACCES' });
     }
-    return Reflect.apply(setHeader, this, [name, value]);
+    Reflect.apply(setHeader, this, [name, value]);
+    return this;
   };
 }
 
