@@ -11,6 +11,7 @@ pub use self::service::grpc_routes;
 use crate::Auth;
 use crate::contact::{Contact, EMAIL_PREFIX, PHONE_PREFIX};
 use crate::error::{AuthError, AuthResult, Reason};
+use crate::owners::UNSETTLED;
 use crate::records::{IDENTITIES, IdentityRecord, UserRecord};
 use crate::store::{PAGE_MAX, Scope, Search, with_prefix};
 use crate::users::Identity;
@@ -138,7 +139,8 @@ impl Auth {
     }
 
     /// Unlinks the provider of the WeChat account or custom id `link`, and ends all sessions. `false` if the user has no such link.
-    /// Unless it `leaves_data`, it refuses while the next user of the WeChat account would get any.
+    /// Unless it `leaves_data`, it refuses while the next user of the WeChat account would get any. The link [`UNSETTLED`]
+    /// stands for the accounts that the user has unlinked, and that cannot have another user yet.
     pub(crate) async fn remove_link(
         &self,
         scope: &Scope,
@@ -146,6 +148,13 @@ impl Auth {
         link: &str,
         leaves_data: bool,
     ) -> AuthResult<bool> {
+        if link == UNSETTLED {
+            let message = format!(
+                "the user {uid:.64} has no unlink that holds a WeChat account; to unlink one, name it as `yunbase user address {uid:.64}` shows it"
+            );
+            let had_any = Box::pin(self.settle_unlinks_by(scope, uid, leaves_data)).await?;
+            return had_any.then_some(true).ok_or_else(|| AuthError::new(Reason::NotFound, message));
+        }
         let identities = self.identities(scope, uid).await?;
         let Some(named) = links(&identities).find(|one| one.id == link) else {
             return Ok(false);
@@ -164,6 +173,9 @@ impl Auth {
             return Err(AuthError::new(Reason::FailedPrecondition, message));
         }
         self.unlink(scope, &user, &linked, None).await?;
+        if leaves_data {
+            self.leave_data_of(scope, uid).await?;
+        }
         self.end_sessions(scope, uid, None).await.map(|_| true)
     }
 

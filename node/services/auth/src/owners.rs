@@ -6,8 +6,8 @@
 
 mod documents;
 mod hold;
-mod late_writes;
 mod leftovers;
+mod settling;
 #[cfg(test)]
 mod tests;
 
@@ -17,12 +17,12 @@ use bson::doc;
 use serde::{Deserialize, Serialize};
 use yunbase_base::call::LoginType;
 use yunbase_base::collections::SESSIONS;
-use yunbase_base::state::unlinks::{UNLINKS, Unlink};
 
 pub use self::documents::{Moves, move_documents};
 pub use self::hold::Hold;
 pub(crate) use self::leftovers::wechat_ids;
 pub use self::leftovers::{separate_collection, separate_documents};
+pub(crate) use self::settling::UNSETTLED;
 use crate::Auth;
 use crate::contact::{EMAIL_PREFIX, PHONE_PREFIX};
 use crate::error::{AuthError, AuthResult, Reason};
@@ -36,7 +36,7 @@ pub const MOVE_PREFIX: &str = "pending_move:";
 const INLINE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The sweep leaves a move to its request for this long.
 const REQUEST_MS: i64 = 60_000;
-/// Function calls and uploads that began before a change can still write the former `_openid`. All have ended after this time.
+/// Function calls and uploads that began before a link can still write the uid as `_openid`. All have ended after this time.
 const SETTLE_MS: i64 = 3 * 3_600_000;
 
 /// Stored among the user's identities, so that it is deleted with the user. It signs nobody in.
@@ -91,10 +91,7 @@ impl Auth {
             return Ok(user);
         }
         self.give_up_openid(scope, &user).await?;
-        for former in self.former_holders(scope, openid).await? {
-            self.give_up_openid(scope, &former).await?;
-        }
-        self.settle_unlinks_of(scope, openid, Some(uid)).await?;
+        self.free_openid(scope, openid, uid).await?;
         let pending = self.begin_move(scope, uid).await?;
         let filter = doc! { "_id": uid, "openid": { "$exists": false } };
         let set = doc! { "$set": { "openid": openid, "updated_at_ms": scope.now_ms } };
@@ -111,6 +108,16 @@ impl Auth {
         Ok(user)
     }
 
+    /// Separates `openid` from its earlier users, so that the user `next` can have it. Fails until their unlinks have settled.
+    pub(crate) async fn free_openid(&self, scope: &Scope, openid: &str, next: &str) -> AuthResult<()> {
+        for former in self.former_holders(scope, openid).await? {
+            if former.uid != next {
+                self.give_up_openid(scope, &former).await?;
+            }
+        }
+        self.settle_unlinks_of(scope, openid, Some(next)).await
+    }
+
     /// Moves the user's documents to the uid, and makes that the `_openid`. An openid that two accounts share stays, because
     /// their documents cannot be told apart.
     pub(crate) async fn give_up_openid(&self, scope: &Scope, user: &UserRecord) -> AuthResult<()> {
@@ -125,7 +132,7 @@ impl Auth {
         // If the move fails halfway, the sweep takes it back.
         self.begin_move(scope, &user.uid).await?;
         self.move_from_openid(scope, openid, &user.uid).await?;
-        self.record_unlink(scope, openid, &user.uid, Some(scope.now_ms + SETTLE_MS)).await?;
+        self.record_unlink(scope, openid, &user.uid).await?;
         self.record_heir(scope, openid, &user.uid).await?;
         // The lasting links of the user's files still name the openid.
         let set = doc! { "former_openid": openid, "updated_at_ms": scope.now_ms };
@@ -141,19 +148,6 @@ impl Auth {
             Some(user) => self.set_owner_of_sessions(scope, &user).await,
             None => Ok(()),
         }
-    }
-
-    /// Records that the user gives up the openid or unionid `former`. It follows the move, whose writes must not be undone either.
-    /// With `due_at_ms`, the move is repeated then, or before the openid gets its next user.
-    pub(crate) async fn record_unlink(
-        &self,
-        scope: &Scope,
-        former: &str,
-        uid: &str,
-        due_at_ms: Option<i64>,
-    ) -> AuthResult<()> {
-        let unlink = Unlink { due_at_ms, ..Unlink::new(former, uid, self.clock.now_unix_ms()) };
-        self.store.put(scope, UNLINKS, &unlink.id, &unlink).await
     }
 
     /// Fails if a document stays under `openid`.

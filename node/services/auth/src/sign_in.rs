@@ -290,6 +290,9 @@ impl Auth {
                     }
                 }
                 self.settle_unlinks_of(scope, &openid, None).await?;
+                if let Some(unionid) = &unionid {
+                    self.settle_unlinks_of(scope, unionid, None).await?;
+                }
                 self.user_by_or_new(scope, &first, || UserRecord {
                     openid: Some(openid.clone()),
                     unionid: unionid.clone(),

@@ -294,7 +294,7 @@ impl Auth {
     pub(super) async fn bind_wechat(&self, scope: &Scope, uid: &str, grant: GrantRecord) -> AuthResult<()> {
         let appid = grant.appid;
         let union = grant.unionid.clone().map(|unionid| Identity::Unionid { appid: appid.clone(), unionid });
-        let own = Identity::Openid { appid: appid.clone(), openid: grant.openid };
+        let own = Identity::Openid { appid: appid.clone(), openid: grant.openid.clone() };
         let identities: Vec<_> = std::iter::once(own).chain(union).collect();
         let refused = || AuthError::new(Reason::AlreadyExists, "this WeChat user is linked to another user");
         // All of them first: one that was linked before the refusal would stay so.
@@ -305,6 +305,10 @@ impl Auth {
             }
         }
         let last_restore = self.require_no_hold(scope).await?;
+        Box::pin(self.free_openid(scope, &grant.openid, uid)).await?;
+        if let Some(unionid) = &grant.unionid {
+            self.settle_unlinks_of(scope, unionid, Some(uid)).await?;
+        }
         for identity in &identities {
             if !self.claim(scope, identity, uid).await? {
                 return Err(refused());
@@ -341,7 +345,7 @@ impl Auth {
         let mut others = wechat_ids(linked);
         others.retain(|id| user.openid.as_ref() != Some(id));
         for former in &others {
-            self.record_unlink(scope, former, &user.uid, None).await?;
+            self.record_unlink(scope, former, &user.uid).await?;
         }
         let is_union = |identity: &&IdentityRecord| user.unionid.is_some() && identity.provider_user_id == user.unionid;
         if linked.iter().any(is_union) {

@@ -206,6 +206,9 @@ test('payments and their records stay with the user who ordered before an unlink
   await open('former');
   const earlier = await order('earlier', 77);
   await unlink('olive');
+  await assert.rejects(shop.signIn('o-olive'), /previous user's data is still being separated/);
+  await assert.rejects(cli('user', 'address', 'olive', '--remove', 'wechat'), /calls that began before the unlink/);
+  await cli('user', 'address', 'olive', '--remove', 'wechat', '--leave-data');
   const later = await order('another', 5);
   await open('next');
   for (const payment of [earlier, later]) assert.equal(await pay.send(pay.requestPayment(payment)), 204);

@@ -113,7 +113,8 @@ struct AddressArgs {
     /// Give the user this e-mail address or phone number, in place of the one of its kind, and end all sessions
     #[arg(long, value_name = "ADDRESS", conflicts_with = "remove")]
     set: Option<String>,
-    /// Take this address, WeChat account or custom id away from the user, as it is listed, and end all sessions
+    /// Take this address, WeChat account or custom id away from the user, as it is listed, and end all sessions. After an
+    /// unlink, `wechat` lets the account have another user, or says what prevents that
     #[arg(long, value_name = "ADDRESS")]
     remove: Option<String>,
     /// Remove a WeChat account even if documents or files keep its openid or unionid, so that its next user gets them

@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bson::{DateTime, doc};
+use bson::{DateTime, Document, doc};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use yunbase_docdb_core::history::Person;
 
@@ -16,6 +17,7 @@ use crate::system_store::{Index, Layout, Scope, SystemStore};
 /// The collection: [`Unlink`].
 pub const UNLINKS: &str = "_sys.unlinks";
 const USERS: &str = "_sys.users";
+const IDENTITIES: &str = "_sys.identities";
 /// Longer than backups are usually kept, because a restore brings back deleted files.
 const LIFE: Duration = Duration::from_secs(400 * 86_400);
 const PAGE_RECORDS: usize = 500;
@@ -30,12 +32,24 @@ pub struct Unlink {
     pub former: String,
     /// The user.
     pub uid: String,
-    /// When the user's documents had left it.
+    /// Until when data with that id is hers: the time of the unlink, and once that has settled, the time of settling.
     pub at: DateTime,
-    /// Present until the move from an openid has been repeated for calls that were still running: when the sweep repeats it.
+    /// Present until the unlink has settled, and the id can have another user: when to try that next.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub due_at_ms: Option<i64>,
-    /// Until this time, one request may be repeating the move.
+    /// By this time, the calls that began before the unlink have ended.
+    #[serde(default)]
+    pub calls_end_ms: i64,
+    /// The position in the change log that every trigger must reach; empty until it is known.
+    #[serde(default)]
+    pub position: String,
+    /// Whether an operator has left what cannot move to the next user.
+    #[serde(default)]
+    pub leaves_data: bool,
+    /// Whether an operator has confirmed that the virtual purchases with this id are the next user's.
+    #[serde(default)]
+    pub releases_purchases: bool,
+    /// Until this time, one request may be settling the unlink.
     #[serde(default)]
     pub claimed_until_ms: i64,
     /// Whether the user had it again when [`since`] read the record.
@@ -51,6 +65,21 @@ struct Holder {
     unionid: Option<String>,
 }
 
+/// A user with the last openid that she gave up, which is all that release 0.6.0 stores of an unlink.
+#[derive(Deserialize)]
+struct FormerHolder {
+    #[serde(rename = "_id")]
+    uid: String,
+    openid: Option<String>,
+    former_openid: String,
+    updated_at_ms: i64,
+}
+
+#[derive(Deserialize)]
+struct Link {
+    created_at_ms: i64,
+}
+
 impl Unlink {
     /// The record that `uid` gives up `former` now.
     pub fn new(former: &str, uid: &str, now_ms: i64) -> Self {
@@ -60,6 +89,10 @@ impl Unlink {
             uid: uid.to_owned(),
             at: DateTime::from_millis(now_ms),
             due_at_ms: None,
+            calls_end_ms: 0,
+            position: String::new(),
+            leaves_data: false,
+            releases_purchases: false,
             claimed_until_ms: 0,
             is_regained: false,
         }
@@ -73,7 +106,7 @@ impl Unlink {
 
 /// The unlinks from `since_ms` on, oldest first.
 pub async fn since(store: &SystemStore, scope: &Scope, since_ms: i64) -> Result<Vec<Unlink>, Failure> {
-    let (mut unlinks, mut after) = (Vec::new(), Vec::new());
+    let (mut unlinks, mut after) = (Box::pin(unrecorded_since(store, scope, since_ms)).await?, Vec::new());
     loop {
         let filter = doc! { "at": { "$gte": DateTime::from_millis(since_ms) } };
         let page = store.page::<Unlink>(scope, UNLINKS, filter, &[], after, PAGE_RECORDS).await?;
@@ -92,6 +125,47 @@ pub async fn since(store: &SystemStore, scope: &Scope, since_ms: i64) -> Result<
         if page.next.is_empty() {
             unlinks.sort_by_key(|one| one.at);
             return Ok(unlinks);
+        }
+        after = page.next;
+    }
+}
+
+/// The unlinks of release 0.6.0 that may be from `since_ms` on. Each gets the latest time that is possible: it preceded both the
+/// last change of its user and the link of the openid's present user.
+async fn unrecorded_since(store: &SystemStore, scope: &Scope, since_ms: i64) -> Result<Vec<Unlink>, Failure> {
+    let changed = doc! { "former_openid": { "$exists": true }, "updated_at_ms": { "$gte": since_ms } };
+    let mut unlinks = Vec::new();
+    for user in all::<FormerHolder>(store, scope, USERS, changed).await? {
+        let former = user.former_openid.as_str();
+        if !all::<Unlink>(store, scope, UNLINKS, doc! { "former": former, "uid": &user.uid }).await?.is_empty() {
+            continue;
+        }
+        let mut at_ms = user.updated_at_ms;
+        for holder in all::<Holder>(store, scope, USERS, doc! { "openid": former }).await? {
+            let filter = doc! { "uid": holder.uid, "provider_user_id": former, "provider": { "$exists": true } };
+            let links = all::<Link>(store, scope, IDENTITIES, filter).await?;
+            at_ms = links.iter().map(|link| link.created_at_ms).fold(at_ms, i64::min);
+        }
+        if at_ms >= since_ms {
+            let is_regained = user.openid.as_deref() == Some(former);
+            unlinks.push(Unlink { is_regained, ..Unlink::new(former, &user.uid, at_ms) });
+        }
+    }
+    Ok(unlinks)
+}
+
+async fn all<T: DeserializeOwned>(
+    store: &SystemStore,
+    scope: &Scope,
+    collection: &str,
+    filter: Document,
+) -> Result<Vec<T>, Failure> {
+    let (mut records, mut after) = (Vec::new(), Vec::new());
+    loop {
+        let page = store.page::<T>(scope, collection, filter.clone(), &["profile"], after, PAGE_RECORDS).await?;
+        records.extend(page.records);
+        if page.next.is_empty() {
+            return Ok(records);
         }
         after = page.next;
     }

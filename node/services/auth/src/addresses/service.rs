@@ -12,7 +12,9 @@ use super::{former, present};
 use crate::Auth;
 use crate::codes::contact_of;
 use crate::contact::{Contact, EMAIL_PREFIX, PHONE_PREFIX};
+use crate::error::Reason;
 use crate::grpc::Authenticator;
+use crate::owners::UNSETTLED;
 use crate::service::status_of;
 use crate::store::{PAGE_MAX, Scope};
 
@@ -93,8 +95,13 @@ impl UserAddresses for Rpc {
         let method = "UserAddresses/SetUserAddress";
         let call = self.authenticator.begin(&request, method, Action::UserChange, &asked.env).await?;
         let scope = self.auth.scope_of(&call)?;
-        let user = self.auth.resolve_user(&scope, &asked.user).await;
-        let uid = user.map_err(status_of)?.uid;
+        let uid = match self.auth.resolve_user(&scope, &asked.user).await {
+            // An unlink outlasts its user.
+            Err(error) if error.reason == Reason::UserNotFound && asked.remove && asked.address == UNSETTLED => {
+                asked.user.clone()
+            }
+            user => user.map_err(status_of)?.uid,
+        };
         if asked.remove
             && call
                 .outside_restore(self.auth.remove_link(&scope, &uid, &asked.address, asked.leave_data))

@@ -81,14 +81,23 @@ impl Auth {
     }
 
     /// Describes a document or file of each collection that would still name the WeChat account after an unlink of `linked`.
-    /// A search that runs out of time counts as a finding.
     pub(crate) async fn leftovers(
         &self,
         scope: &Scope,
         user: &UserRecord,
         linked: &[&IdentityRecord],
     ) -> AuthResult<Vec<String>> {
-        let ids = wechat_ids(linked);
+        self.search_for(scope, wechat_ids(linked), Some(user.document_owner())).await
+    }
+
+    /// Describes a document or file of each collection that has one of `ids`, except where a move would replace `moved`.
+    /// A search that runs out of time counts as a finding.
+    pub(super) async fn search_for(
+        &self,
+        scope: &Scope,
+        ids: Vec<String>,
+        moved: Option<&str>,
+    ) -> AuthResult<Vec<String>> {
         if ids.is_empty() {
             return Ok(Vec::new());
         }
@@ -105,7 +114,7 @@ impl Auth {
                     return Ok(found);
                 }
                 let (documents, next) = page(&store, &within, &collection, after).await?;
-                if let Some((id, path)) = first_leftover(&documents, &person, &fields, user.document_owner())? {
+                if let Some((id, path)) = first_leftover(&documents, &person, &fields, moved)? {
                     found.push(match collection == FILES {
                         true => format!("the file {id:.200}"),
                         false => format!("`{path:.100}` of the document {id:.200} in `{collection}`"),
@@ -130,12 +139,14 @@ fn first_leftover(
     documents: &[RawDocumentBuf],
     person: &Person,
     fields: &BTreeSet<String>,
-    owner: &str,
+    owner: Option<&str>,
 ) -> Result<Option<(String, String)>, Failure> {
     for stored in documents.iter().filter(|one| person.named_at(one).is_some()) {
         let mut document: Document = record(stored)?;
-        for field in fields {
-            clear(&mut document, field, owner);
+        if let Some(owner) = owner {
+            for field in fields {
+                clear(&mut document, field, owner);
+            }
         }
         if let Some(path) = person.named_at(&raw(&document)?) {
             return Ok(Some((document.get("_id").map(Bson::to_string).unwrap_or_default(), path)));

@@ -5,10 +5,14 @@ use std::sync::Arc;
 use bson::{Document, rawdoc};
 use yunbase_base::cluster::lifecycle;
 use yunbase_base::cluster::records::CLUSTER_ENV;
-use yunbase_base::collections::{FILES, SESSIONS};
+use yunbase_base::collections::{FILES, SESSIONS, VERSIONS};
+use yunbase_base::state::unlinks::{UNLINKS, Unlink, moves_since};
 use yunbase_base::testing::{ENV, Fixture};
+use yunbase_docdb_core::Position;
+use yunbase_docdb_core::backlog::TRIGGERS;
 use yunbase_docdb_core::op::{IndexField, IndexSpec, Op};
 
+use super::settling::RETRY_MS;
 use super::*;
 use crate::Credentials;
 use crate::records::GrantRecord;
@@ -76,6 +80,10 @@ impl Shop {
     }
 
     async fn link(&self) {
+        self.link_to(&self.alice.sub).await.unwrap();
+    }
+
+    async fn link_to(&self, uid: &str) -> AuthResult<()> {
         let grant = GrantRecord {
             id: String::new(),
             appid: "wx1".to_owned(),
@@ -84,7 +92,39 @@ impl Shop {
             by_union: false,
             expires_at_ms: 0,
         };
-        self.auth.bind_wechat(&self.at(), &self.alice.sub, grant).await.unwrap();
+        self.auth.bind_wechat(&self.at(), uid, grant).await
+    }
+
+    async fn unlink(&self) {
+        assert!(self.auth.remove_link(&self.at(), &self.alice.sub, "wechat:wx1:o-1", false).await.unwrap());
+    }
+
+    /// Expects the WeChat account to be held, and returns the milliseconds after which to try again.
+    async fn held_ms(&self) -> i64 {
+        let refused = self.auth.sign_in_with_wechat(&self.at(), "wx1".into(), OPENID.into(), None, false, true).await;
+        let error = refused.map(drop).unwrap_err();
+        assert_eq!(error.reason, Reason::Unavailable);
+        error.retry_after_s.unwrap() as i64 * 1000
+    }
+
+    /// What an operator is told about the hold.
+    async fn obstacle(&self) -> String {
+        self.auth.remove_link(&self.at(), &self.alice.sub, UNSETTLED, false).await.unwrap_err().message
+    }
+
+    async fn deploy(&self, timeout_s: i64) {
+        self.add(VERSIONS, doc! { "_id": format!("f/{timeout_s}"), "config": { "timeout_s": timeout_s } }).await;
+    }
+
+    async fn set_trigger(&self, position: &str) {
+        let trigger = doc! { "_id": "f/points", "trigger": { "collection": "orders" }, "position": position };
+        self.auth.store.put(&self.at(), TRIGGERS, "f/points", &trigger).await.unwrap();
+    }
+
+    /// Lets the trigger handle the changes that the unlink waits for, and no later one.
+    async fn catch_up(&self) {
+        self.set_trigger(self.fixture.documents(ENV, UNLINKS)[0].get_str("position").unwrap()).await;
+        self.fixture.pass(RETRY_MS);
     }
 
     async fn sign_in_by_wechat(&self) -> Credentials {
@@ -406,8 +446,6 @@ async fn a_user_cannot_repeat_refused_unlinks_without_bound() {
 
 #[tokio::test]
 async fn earlier_data_goes_to_the_user_of_its_time_unless_she_has_the_openid_again() {
-    use yunbase_base::state::unlinks::moves_since;
-
     let shop = Shop::new().await;
     let (auth, uid, now_ms) = (&shop.auth, shop.alice.sub.as_str(), shop.at().now_ms);
     shop.link().await;
@@ -477,4 +515,97 @@ async fn the_sweep_moves_a_late_write_unless_the_openid_has_a_user() {
     shop.auth.change_user(&shop.at(), &bobby, doc! { "openid": OPENID }).await.unwrap();
     shop.sweep_after(SETTLE_MS).await;
     assert_eq!(shop.owners("orders"), [OPENID]);
+}
+
+#[tokio::test]
+async fn an_openid_has_no_next_user_while_a_call_can_run() {
+    let shop = Shop::new().await;
+    let bobby = shop.auth.newcomer(ENV, "bobby").await.sub;
+    shop.deploy(5).await;
+    shop.deploy(20).await;
+    shop.link().await;
+    shop.unlink().await;
+    shop.link().await;
+    shop.unlink().await;
+
+    let wait_ms = shop.held_ms().await;
+    assert!(wait_ms >= 8 * 120_000, "{wait_ms}");
+    assert_eq!(shop.link_to(&bobby).await.unwrap_err().reason, Reason::Unavailable);
+    assert!(openids(&shop.auth.identities(&shop.at(), &bobby).await.unwrap()).is_empty());
+    assert!(shop.obstacle().await.contains("calls that began before the unlink"));
+
+    shop.fixture.pass(wait_ms);
+    shop.add("orders", doc! { "_id": 1, "_openid": OPENID }).await;
+    let written_ms = shop.at().now_ms;
+    shop.sign_in_by_wechat().await;
+    assert_eq!(shop.owners("orders"), [shop.alice.sub.as_str()]);
+    let (store, scope) = shop.auth.store.common(&shop.at());
+    let moves = moves_since(&store, &scope, written_ms).await.unwrap();
+    assert_eq!(moves[OPENID], shop.alice.sub, "the history of the late write is hers");
+}
+
+#[tokio::test]
+async fn an_openid_has_no_next_user_until_the_triggers_have_passed_its_last_move() {
+    let shop = Shop::new().await;
+    shop.link().await;
+    shop.set_trigger(&Position::default().to_text()).await;
+    shop.unlink().await;
+    shop.held_ms().await;
+    assert!(shop.obstacle().await.contains("the trigger `f/points`"));
+
+    shop.add("orders", doc! { "_id": 1, "_openid": OPENID }).await;
+    shop.catch_up().await;
+    shop.held_ms().await;
+    assert_eq!(shop.owners("orders"), [shop.alice.sub.as_str()]);
+    shop.catch_up().await;
+    assert_ne!(shop.sign_in_by_wechat().await.sub, shop.alice.sub);
+}
+
+#[tokio::test]
+async fn a_late_write_that_cannot_move_holds_the_openid_until_it_is_removed() {
+    let shop = shop_with_late_order().await;
+    shop.add("carts", doc! { "_id": OPENID }).await;
+    shop.held_ms().await;
+    shop.sweep_after(SETTLE_MS).await;
+    let wait_ms = shop.held_ms().await;
+    assert!(shop.obstacle().await.contains(r#"`_id` of the document "o-1" in `carts`"#));
+    shop.auth.store.remove(&shop.at(), "carts", doc! {}, true).await.unwrap();
+    shop.fixture.pass(wait_ms + RETRY_MS);
+    shop.sign_in_by_wechat().await;
+}
+
+#[tokio::test]
+async fn an_operator_ends_a_hold_with_a_stuck_trigger_and_a_deleted_user() {
+    let shop = Shop::new().await;
+    let (auth, uid) = (&shop.auth, shop.alice.sub.as_str());
+    shop.deploy(900).await;
+    shop.link().await;
+    shop.set_trigger(&Position::default().to_text()).await;
+    assert!(auth.remove_link(&shop.at(), uid, "wechat:wx1:o-1", true).await.unwrap());
+    shop.add("orders", doc! { "_id": 1, "_openid": OPENID }).await;
+    auth.delete_user(&shop.at(), uid).await.unwrap();
+    shop.held_ms().await;
+
+    assert!(auth.remove_link(&shop.at(), uid, UNSETTLED, true).await.unwrap());
+    shop.sign_in_by_wechat().await;
+    assert_eq!(shop.owners("orders"), [uid]);
+    assert_eq!(auth.remove_link(&shop.at(), uid, UNSETTLED, true).await.unwrap_err().reason, Reason::NotFound);
+}
+
+#[tokio::test]
+async fn an_unlink_of_release_0_6_0_is_known_by_the_former_openid() {
+    let shop = Shop::new().await;
+    let (auth, uid, before_ms) = (&shop.auth, shop.alice.sub.as_str(), shop.at().now_ms);
+    shop.link().await;
+    shop.unlink().await;
+    auth.store.remove(&shop.at(), UNLINKS, doc! {}, true).await.unwrap();
+    shop.fixture.pass(1000);
+    shop.sign_in_by_wechat().await;
+    shop.fixture.pass(1000);
+    let after_ms = shop.at().now_ms;
+    auth.change_user(&shop.at(), uid, doc! { "updated_at_ms": after_ms }).await.unwrap();
+
+    let (store, scope) = auth.store.common(&shop.at());
+    assert_eq!(moves_since(&store, &scope, before_ms).await.unwrap()[OPENID], uid);
+    assert_eq!(moves_since(&store, &scope, after_ms).await.unwrap(), Moves::new(), "it is the next user's");
 }

@@ -3,7 +3,8 @@
 //! Her documents have left the openid, which may now be another user's. The stored event stays as WeChat sent it, because she can
 //! link and unlink again before the next delivery.
 //!
-//! WeChat does not say when a virtual payment was ordered. Its notice is held if the order may be older than an unlink.
+//! WeChat does not say when a virtual payment was ordered. After an unlink, its notice is therefore held for an operator. Once
+//! an operator has delivered a purchase for the openid's next user, the later purchases are that user's too.
 
 use std::collections::BTreeMap;
 
@@ -22,8 +23,10 @@ use crate::{Context, Wechat};
 const OPENID_MEMBERS: [&str; 2] = ["/userInfo/openId", "/OpenId"];
 /// The events that follow their order at once. Any other, such as a refund, may concern an order of any age.
 const PURCHASES: [&str; 2] = ["xpay_goods_deliver_notify", "xpay_coin_pay_notify"];
-/// The longest time that is assumed between a virtual order and its payment, which the buyer makes in the same dialog.
-const PAYING_MS_MAX: i64 = 86_400_000;
+
+fn is_purchase(notice: &Notice) -> bool {
+    PURCHASES.contains(&notice.out_trade_no.as_str())
+}
 
 /// The openids in the event of `notice`, and when its order had been placed at the latest.
 fn openids_and_time(notice: &Notice) -> (Vec<String>, i64) {
@@ -49,15 +52,25 @@ impl Wechat {
 
     /// Holds a virtual payment's notice, once, if an earlier user of the openid may have placed its order. Returns whether it did.
     pub(super) async fn hold_if_unlinked(&self, context: &Context, notice: &Notice) -> Result<bool> {
-        if !notice.is_push() || !is_virtual_payment(&notice.out_trade_no) || notice.ignores_refunds {
+        if !notice.is_push() || !is_virtual_payment(&notice.out_trade_no) {
             return Ok(false);
         }
-        let Some((Unlink { uid, at, .. }, receiver)) = self.other_buyer(context, notice).await? else {
+        let Some((Unlink { former, uid, at, .. }, receiver)) = self.other_buyer(context, notice).await? else {
             return Ok(false);
         };
+        // An operator has retried it.
+        if notice.ignores_refunds {
+            if is_purchase(notice) {
+                let earlier = doc! { "former": former, "at": { "$lt": DateTime::from_millis(notice.received_at_ms) } };
+                let release = doc! { "$set": { "releases_purchases": true } };
+                self.collection(context, UNLINKS).update_all(earlier, release).await?;
+            }
+            return Ok(false);
+        }
         let at = jiff::Timestamp::from_millisecond(at.timestamp_millis()).unwrap_or_default();
+        let later = if is_purchase(notice) { ", which also stops holding that user's later purchases" } else { "" };
         let reason = format!(
-            "held because the order may be that of the user {uid}, who unlinked the WeChat account at {at}; if so, do the function's work for that user by hand and --discard the notice, or else deliver it for {receiver} with --retry"
+            "held because the order may be that of the user {uid}, who had the WeChat account until {at}; if so, do the function's work for that user by hand and --discard the notice, or else deliver it for {receiver} with --retry{later}"
         );
         tracing::warn!(env = context.env, notice = notice.id, "holding a virtual payment's notice after an unlink");
         let filter = doc! { "_id": &notice.id, "ignores_refunds": { "$ne": true } };
@@ -68,10 +81,11 @@ impl Wechat {
     /// The unlink of a user who may have placed the order, and the `_openid` that would get `notice` instead of her.
     async fn other_buyer(&self, context: &Context, notice: &Notice) -> Result<Option<(Unlink, String)>> {
         let (openids, until_ms) = openids_and_time(notice);
-        let from_ms = if PURCHASES.contains(&notice.out_trade_no.as_str()) { until_ms - PAYING_MS_MAX } else { 0 };
-        let period = doc! { "$gte": DateTime::from_millis(from_ms), "$lt": DateTime::from_millis(until_ms) };
         for openid in openids {
-            let mut filter = doc! { "former": &openid, "at": period.clone() };
+            let mut filter = doc! { "former": &openid, "at": { "$lt": DateTime::from_millis(until_ms) } };
+            if is_purchase(notice) {
+                filter.insert("releases_purchases", doc! { "$ne": true });
+            }
             let Some((first, present)) = self.first_unlink(context, filter.clone()).await? else {
                 continue;
             };

@@ -111,8 +111,8 @@ async fn a_virtual_order_that_may_precede_an_unlink_is_held() {
     let shop = Shop::new().await;
     shop.set_routes(&[DELIVER, REFUND]).await;
     shop.unlink_payer("carol").await;
-    assert_eq!(shop.push(DELIVER, "soon", DONE).await, None);
-    shop.database.pass(86_400_000);
+    shop.database.pass(2 * 86_400_000);
+    assert_eq!(shop.push(DELIVER, "first", DONE).await, None);
     assert_eq!(shop.push(REFUND, "old", DONE).await, None);
     assert!(shop.function.calls.lock().is_empty());
     assert_eq!(shop.status().await.abandoned_notices, 2);
@@ -121,14 +121,16 @@ async fn a_virtual_order_that_may_precede_an_unlink_is_held() {
     let held = shop.wechat.earliest::<Notice>(ENV).await.unwrap();
     assert_eq!(held.len(), 2);
     for Notice { last_error, .. } in &held {
-        assert!(last_error.contains("the user carol, who unlinked the WeChat account at "), "{last_error}");
+        assert!(last_error.contains("the user carol, who had the WeChat account until "), "{last_error}");
     }
-    assert!(shop.wechat.retry_notice(&context, &held[0].id).await.unwrap());
+    let purchase = held.iter().find(|notice| notice.out_trade_no == DELIVER).unwrap();
+    assert!(shop.wechat.retry_notice(&context, &purchase.id).await.unwrap());
     shop.attempt(DONE).await;
     assert_eq!(shop.function.calls.lock().len(), 1);
 
     let done = Some(json!({ "ErrCode": 0 }));
     assert_eq!(shop.push(DELIVER, "later", DONE).await, done);
+    assert_eq!(shop.push(REFUND, "older", DONE).await, None);
     // Once she has linked the account again, nobody else can have ordered.
     let carol = bson::doc! { "_id": "carol", "openid": "o1" };
     shop.wechat.collection(&context, USERS).insert(&carol).await.unwrap();
