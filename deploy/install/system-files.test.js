@@ -90,6 +90,7 @@ test('the RPM package and the archive have the files of the Debian package', (t)
   ]) assert.ok(files.split('\n').includes(line), `${line} is not in:\n${files}`);
   assert.doesNotMatch(files, /v8\.h|package-lock|\/var\/lib/);
   assert.match(query('--requires'), /^glibc >= 2\.\d+$/m);
+  for (const needed of [query('--requires'), shell('dpkg-deb --field *.deb Depends')]) assert.match(needed, /libatomic/);
   assert.doesNotMatch(query('--requires') + shell('dpkg-deb --field *.deb Depends Recommends'), /node|npm|\/env/);
   assert.match(query('--scripts'), /useradd[^]*yunbase setup/);
 });

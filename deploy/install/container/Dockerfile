@@ -12,7 +12,7 @@ ARG APT_MIRROR
 RUN if [ -n "$APT_MIRROR" ]; then \
         find /etc/apt -type f -path '/etc/apt/sources.list*' -exec sed -i "s|http://[^/ ]*|${APT_MIRROR%/}|" {} +; \
     fi \
-    && apt-get update && apt-get install --yes --no-install-recommends ca-certificates curl libstdc++6 tini \
+    && apt-get update && apt-get install --yes --no-install-recommends ca-certificates curl libatomic1 libstdc++6 tini \
     && rm -rf /var/lib/apt/lists/*
 
 FROM base AS runtime

@@ -12,8 +12,8 @@ Summary: Self-hosted backend for WeChat Mini Programs
 License: Apache-2.0
 # Otherwise the scripts of npm packages would add dependencies, such as a system Node.js.
 AutoReqProv: no
-# libstdc++ is for Node.js.
-Requires: glibc >= %{glibc}, libgcc, libstdc++, ca-certificates
+# libatomic and libstdc++ are for Node.js.
+Requires: glibc >= %{glibc}, libgcc, libatomic, libstdc++, ca-certificates
 Requires(pre): shadow-utils
 
 %description

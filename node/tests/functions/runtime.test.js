@@ -12,7 +12,7 @@ const { folderWith } = require('./runtime-folders');
 const { cli, collection, dev, eventually, newFunction, refusal, rows } = harness;
 const OLD_SDKS = ['0.8', '1', '2.0', '2.2'];
 const SDK = "const cloud = require('wx-server-sdk'); cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });";
-const names = Object.fromEntries(['unawaited', 'polling', 'busy', 'files', 'rooted', 'who', 'claimed', 'legacy', 'variables', ...OLD_SDKS].map((key) => [key, newFunction()]));
+const names = Object.fromEntries(['unawaited', 'polling', 'busy', 'files', 'rooted', 'who', 'claimed', 'legacy', 'removed', 'variables', ...OLD_SDKS].map((key) => [key, newFunction()]));
 const call = (key, data, user) => harness.call(names[key], data, { node: dev.http[0], token: user?.token });
 const users = [];
 
@@ -94,6 +94,25 @@ const legacy = async ({ pfx }) => {
   };
 };
 
+const removed = async () => {
+  const [fs, path] = [require('fs'), require('path')];
+  const folder = fs.mkdtempSync(path.join(require('os').tmpdir(), 'old-'));
+  const fill = (name) => fs.mkdirSync(path.join(folder, name, 'inner'), { recursive: true });
+  ['sync', 'callback', 'promise', 'kept'].forEach(fill);
+  fs.rmdirSync(path.join(folder, 'sync'), { recursive: true });
+  await require('util').promisify(fs.rmdir)(path.join(folder, 'callback'), { recursive: true });
+  await fs.promises.rmdir(path.join(folder, 'promise'), { recursive: true });
+  const refusal = await fs.promises.rmdir(path.join(folder, 'kept'), { recursive: false }).catch((error) => error.code);
+  const { auth, host, pathname } = require('url').parse('mongodb://user:secret@a:1,b:2/shop');
+  return {
+    folders: [refusal, ...fs.readdirSync(folder)],
+    url: [auth, host, pathname],
+    members: [require('buffer').SlowBuffer(3).length, fs.R_OK, typeof require('http').ServerResponse.prototype.writeHeader],
+    isStream: require('_stream_readable') === require('stream').Readable,
+    storage: [typeof localStorage, typeof sessionStorage],
+  };
+};
+
 const variables = async () => {
   const printed = require('util').inspect(process.env, { customInspect: false });
   return { isPrinted: /TCB_CONTEXT_CNFG: /.test(printed), isFrozen: Reflect.preventExtensions(process.env) };
@@ -107,6 +126,7 @@ test.before(async () => {
     [names.files]: { main: files, files: { 'data.txt': 'packaged' }, config: { memorySize: 128 } },
     [names.rooted]: { main: async () => require('helper'), files: { 'helper.js': 'module.exports = 42;' } },
     [names.legacy]: { main: legacy, config: { timeout: 30 } },
+    [names.removed]: { main: removed },
     [names.variables]: { main: variables },
     [names.claimed]: { main: async (event) => event.userInfo.openId ?? 'none' },
     [names.who]: { main: async () => process.env.WX_OPENID },
@@ -129,6 +149,16 @@ test('the ciphers and functions of Node.js 16 give what OpenSSL gives', async ()
     des: openssl('enc -des-ecb -provider legacy -provider default -K 3132333435363738', 'hex'),
     checks: [true, true, false, false],
     execArgv: [],
+  });
+});
+
+test('old packages find the APIs of Node.js 24 that they use, and no web storage', async () => {
+  assert.deepEqual(await call('removed'), {
+    folders: ['ENOTEMPTY', 'kept'],
+    url: ['user:secret', 'a:2', '/:1,b/shop'],
+    members: [3, 4, 'function'],
+    isStream: true,
+    storage: ['undefined', 'undefined'],
   });
 });
 

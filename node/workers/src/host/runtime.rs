@@ -13,24 +13,25 @@ use crate::sandbox::NODE_OPTIONS;
 
 const NODE_MAJOR_MIN: u32 = 20;
 const NODE_FIX: &str = "run `yunbase fn setup` as the node's user, or set functions_node to a Node.js binary, version 20 or later; then restart the node";
+const START_FIX: &str = "install the libraries that Node.js needs, such as libatomic (Debian: apt install libatomic1; RHEL: dnf install libatomic), or run `yunbase fn setup` as the node's user; then restart the node";
 pub(super) const SHARED_PACKAGES: [&str; 2] = ["wx-server-sdk", "@cloudbase/node-sdk"];
 
 /// What is wrong with the Node.js at `node`. With an error, no worker can start.
 pub(super) async fn check_node(node: &Path) -> Result<Option<Lack>, Lack> {
     let shown = node.display();
-    let missing = |why: String| {
+    let missing = |why: String, fix: &str| {
         let why = format!("Node.js cannot be started: {shown}: {why}");
-        Lack::new("host_no_node", why, NODE_FIX)
+        Lack::new("host_no_node", why, fix)
     };
     let output = match run(node, &["--version"]).await {
         Ok(output) => output,
         Err(error) if error.kind() == io::ErrorKind::TimedOut => return Ok(None),
-        Err(error) => return Err(missing(error.to_string())),
+        Err(error) => return Err(missing(error.to_string(), NODE_FIX)),
     };
     if !output.status.success() {
         let said = String::from_utf8_lossy(&output.stderr);
         let first = said.lines().next().unwrap_or_default();
-        return Err(missing(format!("{first} ({})", output.status)));
+        return Err(missing(format!("{first} ({})", output.status), START_FIX));
     }
     let version = String::from_utf8_lossy(&output.stdout).trim().to_owned();
     if major_of(&version).is_none_or(|major| major >= NODE_MAJOR_MIN) {
@@ -81,6 +82,13 @@ pub(super) fn check_packages(runtime: &Path) -> Option<Lack> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn a_node_js_that_fails_at_once_is_reported_with_the_libraries_to_install() {
+        let lack = check_node(Path::new("/bin/false")).await.unwrap_err();
+        assert_eq!((lack.check, lack.fix.as_str()), ("host_no_node", START_FIX));
+    }
 
     #[test]
     fn a_runtime_needs_each_package_in_the_major_version_that_deploys_leave_out() {

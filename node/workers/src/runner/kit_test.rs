@@ -64,7 +64,7 @@ fn node() -> PathBuf {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let found = std::env::split_paths(&path).map(|folder| folder.join("node"));
     let mut found = found.filter(|node| node.is_file());
-    found.next().expect("these tests need Node.js 20 or later in the PATH")
+    found.next().expect("these tests need Node.js 26 in the PATH")
 }
 
 /// Writes files below a folder.

@@ -15,7 +15,7 @@ use yunbase_cli::language::Text;
 use yunbase_cli::say;
 
 /// What functions run on, as the cluster has it.
-const RUNTIME: &str = "Node.js 24";
+const RUNTIME: &str = "Node.js 26";
 /// How labels of runtimes begin that it can stand for.
 const RUNTIME_LABEL: &str = "nodejs";
 /// The members that [`Settings::add`] applies.
@@ -218,7 +218,7 @@ fn explanation(member: &str) -> Option<&'static str> {
 fn check_runtime(label: &str, place: &str, notes: &mut Vec<String>) -> Result<(), CliError> {
     let label_in_small = label.to_ascii_lowercase();
     match label_in_small.strip_prefix(RUNTIME_LABEL) {
-        Some(version) if version.starts_with("24") => Ok(()),
+        Some(version) if version.starts_with("26") => Ok(()),
         Some(_) => {
             notes.push(say!(
                 "{place}: runs on {RUNTIME}, not on {label}",

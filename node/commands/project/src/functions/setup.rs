@@ -17,7 +17,7 @@ const SYSTEM_FOLDER: &str = "/var/lib/yunbase/functions-runtime";
 /// Name of the folder beside the data of a development cluster.
 const RUNTIME_FOLDER: &str = "functions-runtime";
 /// Major version of Node.js.
-const NODE_VERSION: &str = "24";
+const NODE_VERSION: &str = "26";
 /// The packages that nodes preload. `crate::deploy::dependencies` relies on this list.
 const PRELOADED: [&str; 2] = ["wx-server-sdk@4", "@cloudbase/node-sdk@3"];
 
@@ -65,8 +65,27 @@ impl SetupArgs {
         if !program.is_file() {
             return Err(CliError::failed(say!("npm did not install {}", "npm 没有安装 {}", program.display())));
         }
+        if cfg!(target_os = "linux") {
+            check_starts(&program).await?;
+        }
         Ok(Printed::Value(json!({ "dir": dir.display().to_string(), "node": program.display().to_string() })))
     }
+}
+
+/// Node.js links a system library that minimal installations of Linux lack.
+async fn check_starts(program: &Path) -> Result<(), CliError> {
+    let mut command = tokio::process::Command::new(program);
+    command.arg("--version").stdin(Stdio::null()).kill_on_drop(true);
+    let why = match command.output().await {
+        Ok(output) if output.status.success() => return Ok(()),
+        Ok(output) => format!("{} ({})", String::from_utf8_lossy(&output.stderr).trim(), output.status),
+        Err(error) => error.to_string(),
+    };
+    Err(CliError::failed(say!(
+        "{} is installed but does not start: {why}; it needs glibc 2.28, libstdc++ and libatomic (Debian: apt install libatomic1; RHEL: dnf install libatomic)",
+        "{} 已安装，但无法启动：{why}；它需要 glibc 2.28、libstdc++ 和 libatomic（Debian：apt install libatomic1；RHEL：dnf install libatomic）",
+        program.display()
+    )))
 }
 
 /// Whether the runtime is for a `yunbase dev` that has not run yet, as in the steps that `init` prints.

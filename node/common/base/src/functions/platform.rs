@@ -12,10 +12,10 @@ pub const LOCAL_SYSTEM: &str = if cfg!(windows) {
 } else {
     "linux"
 };
-/// Assumed for a node that has no Node.js yet or does not report it: the first LTS release of what `fn setup` installs.
-const NODE_VERSION_DEFAULT: &str = "24.11.0";
+/// Assumed for a node that has no Node.js yet or does not report it: the oldest that `fn setup` installs on any platform.
+const NODE_VERSION_DEFAULT: &str = "26.10.0";
 
-/// An operating system, a processor and a version of Node.js, as npm names them. Displayed as `linux-x64-24.11.0`.
+/// An operating system, a processor and a version of Node.js, as npm names them. Displayed as `linux-x64-26.10.0`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Platform {
@@ -23,7 +23,7 @@ pub struct Platform {
     pub system: String,
     /// Such as `x64`.
     pub processor: String,
-    /// Such as `24.11.0`.
+    /// Such as `26.10.0`.
     pub node_version: String,
 }
 

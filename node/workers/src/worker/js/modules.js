@@ -11,6 +11,7 @@ const vm = require('node:vm');
 const globals = require('./globals');
 const { endsWith, find, includes } = require('./intrinsics');
 const paths = require('./paths');
+const removedApis = require('./removed-apis');
 const sdkCopies = require('./sdk-copies');
 const sources = require('./sources');
 const turns = require('./turns');
@@ -187,6 +188,7 @@ class Loader {
       if (/^(node:)?child_process$/.test(request) && RARELY_SPAWNING.test(unit.file)) return childProcessOnUse(instance);
       if (/^(node:)?worker_threads$/.test(request) && !sources.startsThreads(unit.file)) return threadsOnUse(instance);
       if (Module.isBuiltin(request)) return unit.isSdk ? load(request) : builtin(instance, request);
+      if (removedApis.moduleFor(request)) return removedApis.moduleFor(request);
       if (paths.isTemporary(instance.version, request)) return calls.within(undefined, load.bind(undefined, paths.real(instance, request)));
       const file = resolve(instance, unit, request);
       if (unit.isSdk && sdkCopies.partOf(file) !== 'top') return sdkCopies.loadShared(file);

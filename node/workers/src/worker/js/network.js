@@ -10,10 +10,11 @@ const https = require('node:https');
 const { syncBuiltinESMExports } = require('node:module');
 const net = require('node:net');
 const tls = require('node:tls');
+const { getCallSites } = /** @type {{getCallSites?: (count: number) => Array<{scriptName: string}>}} */ (require('node:util'));
 const { threadId } = require('node:worker_threads');
 const children = require('./children');
 const egress = require('./egress');
-const { find } = require('./intrinsics');
+const { find, includes, startsWith } = require('./intrinsics');
 const names = require('./names');
 const vendor = require('./vendor');
 
@@ -27,6 +28,8 @@ const vendor = require('./vendor');
 
 /** Idle connections to one host that the default agents keep. They count against the proxy's limit, so a burst must release some. */
 const IDLE_SOCKETS_MAX = 16;
+/** Enough to reach the caller of `tls.connect` through the wrappers of other packages. */
+const FRAMES_MAX = 5;
 
 /** @type {(host: string, port: unknown) => string} */
 const keyOf = (host, port) => `${host.replace(/^\[|\]$/g, '').toLowerCase()} ${Number(port)}`;
@@ -123,6 +126,22 @@ function skipTls(isCluster, gatewayPort) {
 }
 
 /**
+ * Keeps the `fetch` of Node.js on HTTP/1.1. The worker attributes a socket to the call whose request it carries, and HTTP/2 would
+ * put the requests of several calls and instances on one socket at once.
+ */
+function keepFetchOnHttp1() {
+  const { connect } = tls;
+  /** @param {any[]} given */
+  const connectForHttp1 = (...given) => {
+    const offersHttp2 = Array.isArray(given[0]?.ALPNProtocols) && includes(given[0].ALPNProtocols, 'h2');
+    const isOfFetch = offersHttp2 && find(getCallSites?.(FRAMES_MAX) ?? [], ({ scriptName }) => startsWith(scriptName, 'node:internal/deps/undici/'));
+    if (isOfFetch) given[0] = { ...given[0], ALPNProtocols: ['http/1.1'] };
+    return Reflect.apply(connect, tls, given);
+  };
+  Object.assign(tls, { connect: connectForHttp1 });
+}
+
+/**
  * Takes over the connections of this thread.
  * @param {Settings} settings
  */
@@ -135,6 +154,7 @@ function start(settings) {
   /** @type {(host: string, port: unknown) => boolean} */
   const isCluster = (host, port) => secure.has(keyOf(host, port)) || (Number(port) === 443 && vendor.isGateway(host, settings.allowedHosts));
   skipTls(isCluster, settings.gatewayPort);
+  keepFetchOnHttp1();
   vendor.guard((host) => isCluster(host, 443));
   children.routeThreads(settings);
   if (settings.proxyPort !== null) {

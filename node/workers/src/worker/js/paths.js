@@ -21,9 +21,9 @@ const calls = load('./calls');
 
 /** The functions of `fs` whose first argument is a path. Streams open their files through `open`. */
 const ONE_PATH = [
-  'access', 'appendFile', 'chmod', 'chown', 'exists', 'lchown', 'lstat', 'lutimes', 'mkdir', 'mkdtemp', 'open', 'openAsBlob', 'opendir',
-  'readFile', 'readdir', 'readlink', 'realpath', 'rm', 'rmdir', 'stat', 'statfs', 'truncate', 'unlink', 'unwatchFile', 'utimes', 'watch',
-  'watchFile', 'writeFile',
+  'access', 'appendFile', 'chmod', 'chown', 'exists', 'lchown', 'lstat', 'lutimes', 'mkdir', 'mkdtemp', 'mkdtempDisposable', 'mkstemp',
+  'open', 'openAsBlob', 'opendir', 'readFile', 'readdir', 'readlink', 'realpath', 'rm', 'rmdir', 'stat', 'statfs', 'truncate', 'unlink',
+  'unwatchFile', 'utimes', 'watch', 'watchFile', 'writeFile',
 ];
 const TWO_PATHS = ['copyFile', 'cp', 'link', 'rename', 'symlink'];
 

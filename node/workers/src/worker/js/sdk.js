@@ -40,7 +40,7 @@ const FAMILIES = [
     timeoutMessage: 'ESOCKETTIMEDOUT',
   },
   {
-    versions: ['3.17.2', '3.18.3'],
+    versions: ['3.17.2', '3.18.3', '3.20.0'],
     file: '/dist/utils/tcbdbapirequester.js',
     name: 'TcbDBApiHttpRequester',
     requester: '/dist/utils/tcbapirequester.js',
@@ -68,8 +68,9 @@ let requests = 0;
  * @param {any} options Of one request.
  */
 function needsHttp(config, options) {
-  return HTTP_SETTINGS.some((name) => config[name]) || Object.keys(config.headers ?? {}).length > 0
-    || options?.retryOptions || options?.getCrossAccountInfo
+  // With `user`, even an empty one, the SDK must not act with the function's key.
+  return HTTP_SETTINGS.some((name) => config[name]) || (config.user ?? null) !== null || Object.keys(config.headers ?? {}).length > 0
+    || options?.retryOptions || options?.getCrossAccountInfo || process.env.CLOUDBASE_APIKEY
     || process.env.TCB_CONTEXT_CNFG !== ownContext || process.env.DATABASE_TRANSPORT === 'http';
 }
 

@@ -11,7 +11,7 @@ const globals = require('./globals');
 const { endsWith, flatMap, includes } = require('./intrinsics');
 
 /** Modules of Node.js whose use concerns the whole process. */
-const PROCESS_MODULES = ['child_process', 'cluster', 'domain', 'inspector', 'module', 'worker_threads'];
+const PROCESS_MODULES = ['child_process', 'cluster', 'domain', 'ffi', 'inspector', 'module', 'worker_threads'];
 /** A function with more source than this takes too long to evaluate for each instance. */
 const BYTES_MAX = 4 << 20;
 

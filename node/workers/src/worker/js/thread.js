@@ -6,6 +6,7 @@ const { SETTINGS } = require('./children');
 const settings = /** @type {import('./network').Settings | undefined} */ (getEnvironmentData(SETTINGS));
 // A process that the thread forks inherits its arguments, but no settings.
 if (settings !== undefined) {
+  require('./removed-apis').start();
   require('./network').start(settings);
   require('./openid').startForThread();
 }
