@@ -60,13 +60,13 @@ ensure_build_tools() {
     libclang-common-14-dev '/usr/lib/llvm-*/lib/clang/*/include/stddef.h'
 }
 
-# Puts npm and Node.js 20 or later on PATH. Debian 12 has Node.js 18, and its npm runs with no other.
-ensure_node() {
-  local folder
-  ensure_packages nodejs node npm npm
-  (($(node -p 'parseInt(process.versions.node)') < 20)) || return 0
-  folder=$(npm_packages "$root/deploy/lib/node")/node_modules
-  PATH=$folder/node-linux-$(node -p process.arch)/bin:$folder/.bin:$PATH
+# Fails unless Node.js 26 or later and npm are on PATH.
+require_node() {
+  local version
+  version=$(node --version 2>/dev/null) || version=none
+  if [[ ! $version =~ ^v([0-9]+) ]] || ((BASH_REMATCH[1] < 26)) || ! command -v npm >/dev/null; then
+    fail "Node.js 26 or later and its npm must be on PATH (found Node.js: $version); install them from https://nodejs.org"
+  fi
 }
 
 # Sets `chromium` to the browser that the tests drive: the build without windows is about twice as fast.
@@ -162,10 +162,10 @@ mongodb_programs() {
 # Gives the nodes that are started from here Node.js and the packages that most cloud functions use.
 ensure_functions_runtime() {
   export YUNBASE_FUNCTIONS_RUNTIME=${YUNBASE_FUNCTIONS_RUNTIME:-$cache/functions-runtime}
-  [[ -e $YUNBASE_FUNCTIONS_RUNTIME/installed ]] && return
+  [[ -e $YUNBASE_FUNCTIONS_RUNTIME/installed-26 ]] && return
   say "installing what cloud functions run on"
-  "$yunbase" fn setup --dir "$YUNBASE_FUNCTIONS_RUNTIME" >/dev/null || fail "npm could not install it; functions need Node.js 20 or later"
-  touch "$YUNBASE_FUNCTIONS_RUNTIME/installed"
+  "$yunbase" fn setup --dir "$YUNBASE_FUNCTIONS_RUNTIME" >/dev/null || fail "the function runtime could not be installed; see the output above"
+  touch "$YUNBASE_FUNCTIONS_RUNTIME/installed-26"
 }
 
 # Prints the process ids of the nodes of a development cluster: dev_pids <dir>

@@ -4,6 +4,7 @@
 // environment at `compatibility` 0.6, and one in an environment that the first upgraded node converts.
 //
 // YUNBASE_PREVIOUS_BIN names the previous release. deploy/test sets it to the result of deploy/lib/previous-release.
+// YUNBASE_PREVIOUS_RUNTIME names what its `fn setup` has installed, which the nodes keep through the upgrade.
 
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
@@ -22,7 +23,7 @@ const { startStandIn } = require('../wechat/stand-in');
 const { Buyer, FUNCTIONS } = require('./rolling-upgrade/buyer');
 const { SELL, assertForwarding } = require('./rolling-upgrade/forwarding');
 
-const { YUNBASE_PREVIOUS_BIN, YUNBASE_UPGRADE_RATE = 6 } = process.env;
+const { YUNBASE_PREVIOUS_BIN, YUNBASE_PREVIOUS_RUNTIME, YUNBASE_UPGRADE_RATE = 6 } = process.env;
 const PREVIOUS = path.resolve(YUNBASE_PREVIOUS_BIN || assert.fail('set YUNBASE_PREVIOUS_BIN to the result of deploy/lib/previous-release'));
 const PORT = 24550;
 const PUBLIC_URL = `https://localhost:${PORT}`;
@@ -46,6 +47,7 @@ const ROUTES = [
 
 const site = new Site(PORT, { groups: 8, public_url: PUBLIC_URL, trusted_proxies: ['127.0.0.1'] });
 site.binary = PREVIOUS;
+if (YUNBASE_PREVIOUS_RUNTIME) site.nodeVariables.YUNBASE_FUNCTIONS_RUNTIME = YUNBASE_PREVIOUS_RUNTIME;
 site.variables.YUNBASE_BACKUP_REPO = path.join(scratch, 'repository');
 const shop = new Shop(site);
 const certificate = createCertificate('nginx');

@@ -49,7 +49,7 @@ function project(t) {
   write('node/tests/plan.tsv', PLAN);
   write('.gitignore', '.cache\ncalls\n');
   for (const { file } of parse(PLAN)) if (file) write(file, TEST_FILE);
-  for (const file of ['Cargo.lock', 'calls', '.cache/yunbase/functions-runtime/installed']) write(file);
+  for (const file of ['Cargo.lock', 'calls', '.cache/yunbase/functions-runtime/installed-26']) write(file);
   PROGRAMS.forEach(install);
   git('init');
   commit();

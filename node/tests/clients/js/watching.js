@@ -5,7 +5,7 @@ const net = require('node:net');
 const test = require('node:test');
 const { packages } = require('./cluster');
 
-// Node.js 20 has no WebSocket of its own.
+// The packages are tested with the WebSocket that their users on Node.js give them.
 globalThis.WebSocket = packages('ws');
 // The packages narrate each step of a watch.
 if (!process.env.YUNBASE_TEST_VERBOSE) console.log = console.warn = console.error = () => {};
