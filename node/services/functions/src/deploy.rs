@@ -431,7 +431,7 @@ impl Deployer {
         match &before.function {
             Some(kept) => {
                 commit.expect_id(FUNCTIONS, name, kept);
-                self.retire(scope, &kept.record, before, commit).await?;
+                self.retire(scope, &kept.record, commit).await?;
             }
             None => commit.expect_none(FUNCTIONS, name),
         }

@@ -16,15 +16,13 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::{Changes, Kept, Scope};
 use yunbase_server_proto::{RollbackDifference, RollbackPlan};
 
-use super::{Before, Deployer, Live, Requirement};
+use super::{Deployer, Live, Requirement};
 use crate::access::{CallersLimit, LAST_CALLERS};
 use crate::record::{FUNCTIONS, FunctionRecord, VersionConfig, VersionRecord};
 use crate::registry::{no_function, version_id};
 
 /// The field of [`History::last_variables`].
 pub(super) const LAST_VARIABLES: &str = "last_variables";
-/// The field of [`History::last_twins`].
-const LAST_TWINS: &str = "last_twins";
 
 /// The document of a new version.
 #[derive(Serialize)]
@@ -42,9 +40,6 @@ struct History {
     last_variables: Option<BTreeMap<String, String>>,
     /// The list of callers; empty if there was none. Releases before 0.7.0 do not record it.
     last_callers: Option<String>,
-    /// The ids of the [twins](super::twins) of its triggers. Releases before 0.7.0 do not record them.
-    #[serde(default)]
-    last_twins: Vec<String>,
 }
 
 /// Values by their kind and name.
@@ -57,7 +52,7 @@ impl Deployer {
         let kept = before.function.as_ref().ok_or_else(|| no_function(name))?;
         let version = self.target(scope, &kept.record, number, ErrorCode::InvalidParam);
         let version = version.await?;
-        Box::pin(self.check_return(scope, &version.record, &before)).await?;
+        Box::pin(self.check_twins(scope, &version.record, &before)).await?;
         let callers_limit = self.callers_limit(scope, &kept.record, &version.record).await?;
         let function = FunctionRecord { version: version.record.number, callers_limit, ..self.changed(&kept.record) };
         let live = Live { function, version: version.record.clone() };
@@ -91,7 +86,7 @@ impl Deployer {
         let (function, code) = (function.record, ErrorCode::FunctionQualifierNotFound);
         let target = self.target(scope, &function, number, code).await?.record;
         let before = Box::pin(self.before(scope, name)).await?;
-        Box::pin(self.check_return(scope, &target, &before)).await?;
+        Box::pin(self.check_twins(scope, &target, &before)).await?;
         let limit = self.callers_limit(scope, &function, &target).await?;
         let [live_items, target_items] =
             [(&live, &function.callers_limit), (&target, &limit)].map(|(version, limit)| {
@@ -124,12 +119,6 @@ impl Deployer {
         Ok(plan)
     }
 
-    /// Refuses `target` if it would bring back a trigger that has moved to another function.
-    async fn check_return(&self, scope: &Scope, target: &VersionRecord, before: &Before) -> Result<(), Failure> {
-        let known = self.history(scope, &target.id).await?.last_twins;
-        self.check_twins(scope, target, before, &known).await
-    }
-
     /// The list of callers that applies to the function `name` under `limit`.
     fn callers(&self, scope: &Scope, name: &str, limit: Option<&CallersLimit>) -> Option<String> {
         let policy = self.0.map.policy(&scope.env).unwrap_or_default();
@@ -158,13 +147,12 @@ impl Deployer {
         Ok(CallersLimit::of_return(&policy, &function.name, recorded.as_deref()))
     }
 
-    /// Adds to `commit` that the live version of `function` ends with its present variables, callers and twins. The commit must
-    /// expect `function`.
+    /// Adds to `commit` that the live version of `function` ends with its present variables and callers. The commit must expect
+    /// `function`.
     pub(super) async fn retire(
         &self,
         scope: &Scope,
         function: &FunctionRecord,
-        before: &Before,
         commit: &mut Changes,
     ) -> Result<(), Failure> {
         let id = version_id(&function.name, function.version);
@@ -176,8 +164,6 @@ impl Deployer {
         kept.record.insert(LAST_VARIABLES, variables);
         let callers = self.callers(scope, &function.name, function.callers_limit.as_ref());
         kept.record.insert(LAST_CALLERS, callers.unwrap_or_default());
-        let twins = Box::pin(self.twin_ids(scope, &function.name, before)).await?;
-        kept.record.insert(LAST_TWINS, twins);
         commit.put(VERSIONS, &id, &kept.record)
     }
 

@@ -407,9 +407,15 @@ async fn a_rollback_does_not_bring_back_a_trigger_that_has_moved() {
         kit.deployer.rollback(&scope, "charge", 0).await.unwrap();
         assert_eq!(kit.roll_back(0).await, Some(2));
 
-        // Triggers that have run side by side may do so again.
+        // While both functions have the trigger, a rollback adds nothing.
         deploy(&[("charge", &with)]).await;
-        deploy(&[(NAME, &without)]).await;
+        let mut retimed = with.clone();
+        retimed.timeout_s += 1;
+        deploy(&[(NAME, &retimed)]).await;
         assert_eq!(kit.roll_back(0).await, Some(2));
+
+        // A move can take two deploys, between which both have it.
+        deploy(&[(NAME, &without)]).await;
+        assert_eq!(kit.roll_back(0).await, None);
     }
 }

@@ -124,7 +124,6 @@ fn add_record(settings: &mut Settings<Bson>, collection: &'static str, bytes: &[
         // A deploy adds these to the version that it replaces.
         record.remove("last_variables");
         record.remove("last_callers");
-        record.remove("last_twins");
     }
     let id = match record.get("_id") {
         Some(Bson::String(id)) => id.clone(),
