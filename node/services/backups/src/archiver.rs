@@ -40,6 +40,8 @@ pub(super) struct Archiver {
     reported_at: Option<Instant>,
     /// The backup that is being continued.
     current: Option<Archive>,
+    /// As in [`State`], but also from the moments between two reports.
+    complete_until_ms: i64,
     /// What went wrong in the last prune.
     prune_error: String,
     /// When the prune is due that was put off.
@@ -52,6 +54,7 @@ impl Archiver {
     pub(super) fn new(plan: Arc<Plan>, state: State) -> Self {
         Self {
             plan,
+            complete_until_ms: state.complete_until_ms,
             state,
             reported_at: None,
             current: None,
@@ -310,8 +313,12 @@ impl Archiver {
 
     async fn report_progress(&mut self) {
         let Some(archive) = &self.current else { return };
+        if archive.pending_bytes() == 0 {
+            self.complete_until_ms = archive.saved_until_ms();
+        }
         let state = State {
             until_ms: archive.saved_until_ms(),
+            complete_until_ms: self.complete_until_ms,
             full_ms: archive.info().from_ms,
             timeline: archive.stored().timeline,
             pending_bytes: archive.pending_bytes(),

@@ -62,6 +62,9 @@ pub(super) struct State {
     /// Content that the backup references and that has not been uploaded yet.
     #[serde(default)]
     pub(super) pending_bytes: u64,
+    /// The last `until_ms` at which nothing was pending; 0 if there was none, or an earlier release reported the state.
+    #[serde(default)]
+    pub(super) complete_until_ms: i64,
     /// Since when its upload fails; 0 if it does not.
     #[serde(default)]
     pub(super) stuck_since_ms: i64,
@@ -155,8 +158,10 @@ impl LocalCluster {
     async fn is_stored(&self, at_ms: i64) -> Result<bool, Failure> {
         if let Some(schedule) = self.schedule().await?.filter(|one| one.continuous && !one.paused) {
             for env in schedule.covered(&self.map).into_iter().filter(|env| env != CLUSTER) {
-                let State { until_ms, pending_bytes, .. } = self.state(&schedule, &env).await?;
-                if until_ms < at_ms || is_later(until_ms, now_ms()) || pending_bytes > 0 {
+                let state = self.state(&schedule, &env).await?;
+                // A busy environment may have pending files at every look.
+                let until_ms = if state.pending_bytes == 0 { state.until_ms } else { state.complete_until_ms };
+                if until_ms < at_ms || is_later(until_ms, now_ms()) {
                     return Ok(false);
                 }
             }

@@ -9,6 +9,7 @@
 //!   upload found already stored. The writer pins all the chunks before the commit, which counts as a put.
 //! * **A file is replaced during a download.** A chunk that is found unreferenced for the first time is only recorded
 //!   (`found`). It is deleted if it is still unreferenced after the maximum download time.
+//! * **The continuous backup is behind** (`backup`). What a pass has found is kept until that backup has passed it.
 //! * **A record moves during the scan**: parts become a file, or a file is deleted and remains restorable. Collections
 //!   are read in the order of such moves, so a record that has left one is found in the next. Chunks that became a file
 //!   were also pinned.
@@ -18,6 +19,7 @@
 //! * **An environment is not yet known on this node.** Either the environment is younger than the grace period, or the
 //!   cluster map is older than that. Only a partitioned node has such an old map, and it cannot read manifests either.
 
+mod backup;
 mod early;
 
 use std::collections::HashSet;
@@ -34,7 +36,7 @@ use yunbase_chunkstore::placement::Layout;
 use yunbase_chunkstore::{ChunkHash, CollectError, Listed};
 use yunbase_jobs::every;
 
-pub use self::early::BackupProgress;
+pub use self::backup::BackupProgress;
 use super::Blobs;
 use super::found::Found;
 use super::references::References;
@@ -70,9 +72,9 @@ pub struct Collector {
 /// Unreferenced chunk counts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Unnamed {
-    /// Neither the grace period nor a download keeps them: the next pass deletes them.
+    /// Neither the grace period, a download nor the continuous backup keeps them: the next pass deletes them.
     pub past_grace: u64,
-    /// The rest: recently put, or only recently unreferenced.
+    /// The rest: recently put, only recently unreferenced, or not backed up yet.
     pub within_grace: u64,
 }
 
@@ -140,8 +142,9 @@ impl Collector {
         // The store deletes nothing until the pins from before its start have expired. Candidates can be recorded meanwhile.
         let probe = self.blobs.inner.store.collect(&[], began_ms).await;
         let may_delete = !matches!(probe, Err(CollectError::TooEarly { .. }));
-        let only_records = known.ended_ms == 0 && !self.unreferenced_for.is_zero();
-        let is_due = self.is_due(&known, began_ms) && (may_delete || only_records);
+        let is_prompt = self.is_prompt().await;
+        let only_records = known.ended_ms == 0 && !is_prompt;
+        let is_due = (may_delete || only_records) && self.is_due(&known, began_ms).await;
         let layout = self.surplus.settled_layout(&self.blobs, began_ms);
         // Where every node holds every chunk, no copy is surplus.
         let layout = layout.filter(|layout| may_delete && layout.hosts().len() > layout.copies());
@@ -169,7 +172,8 @@ impl Collector {
             let unnamed = self.unnamed(candidates, &mut references).await?;
             surplus.retain(|hash| !unnamed.contains(hash));
             if is_due {
-                deleted += self.delete(unnamed, began_ms, &known, &mut found).await?;
+                let awaited = (!is_prompt).then_some(&*known);
+                deleted += self.delete(unnamed, began_ms, awaited, &mut found).await?;
             }
             if let Some(layout) = &layout {
                 let surplus = self.surplus.remove(&self.blobs, layout, &surplus, began_ms);
@@ -191,31 +195,32 @@ impl Collector {
     }
 
     /// Whether a pass starting at `began_ms` may delete `found`.
-    fn is_due(&self, found: &Found, began_ms: u64) -> bool {
+    async fn is_due(&self, found: &Found, began_ms: u64) -> bool {
         let unreferenced_for_ms = self.unreferenced_for.as_millis() as u64;
         found.ended_ms.saturating_add(unreferenced_for_ms) <= began_ms
+            && (found.ended_ms == 0 || self.is_backed_up(found.ended_ms).await)
     }
 
-    /// Whether the chunk was also unreferenced in the last pass.
-    fn was_found(&self, found: &Found, hash: &ChunkHash) -> bool {
-        self.unreferenced_for.is_zero() || found.has(hash)
+    /// Whether one pass both finds and deletes a chunk, because neither downloads nor a continuous backup are awaited.
+    async fn is_prompt(&self) -> bool {
+        self.unreferenced_for.is_zero() && self.is_backed_up(u64::MAX).await
     }
 
-    /// Deletes the chunks that the last pass also found, and records the rest.
+    /// Deletes the chunks that the last pass also found, and records the rest. Without `known`, deletes all.
     async fn delete(
         &self,
         unnamed: HashSet<ChunkHash>,
         began_ms: u64,
-        known: &Found,
+        known: Option<&Found>,
         found: &mut Found,
     ) -> StorageResult<u64> {
         let (known_ones, new): (Vec<ChunkHash>, Vec<ChunkHash>) =
-            unnamed.into_iter().partition(|hash| self.was_found(known, hash));
+            unnamed.into_iter().partition(|hash| known.is_none_or(|known| known.has(hash)));
         found.add(new.into_iter());
         // A chunk put since the last pass was referenced in between, possibly until a moment ago.
-        let as_of_ms = match self.unreferenced_for.is_zero() {
-            true => began_ms,
-            false => {
+        let as_of_ms = match known {
+            None => began_ms,
+            Some(known) => {
                 let grace_ms = self.grace.as_millis() as u64;
                 began_ms.min(known.ended_ms.saturating_add(grace_ms))
             }
@@ -234,7 +239,8 @@ impl Collector {
         let mut counted = Unnamed::default();
         let found = self.found.lock().clone();
         let began_ms = self.now_ms();
-        let is_due = self.is_due(&found, began_ms);
+        let is_due = self.is_due(&found, began_ms).await;
+        let is_prompt = self.is_prompt().await;
         let (mut after, mut references) = (None, None);
         loop {
             let (all, next) = self.candidates(after, &CandidateFilter::default()).await?;
@@ -248,7 +254,7 @@ impl Collector {
                         continue;
                     };
                     let is_past = self.is_past_grace(info.put_ms, began_ms);
-                    if is_past && is_due && self.was_found(&found, hash) {
+                    if is_past && is_due && (is_prompt || found.has(hash)) {
                         counted.past_grace += 1;
                     } else {
                         counted.within_grace += 1;

@@ -14,10 +14,8 @@
 //! A download of a file that has been replaced or purged is not protected, and fails.
 
 use std::collections::HashSet;
-use std::sync::Weak;
 use std::time::{Duration, Instant};
 
-use futures::future::BoxFuture;
 use yunbase_chunkstore::ChunkHash;
 use yunbase_net::peer_proto::ChunkActivityReport;
 
@@ -29,17 +27,9 @@ const SETTLE_TIME: Duration = Duration::from_secs(15);
 /// Without a purge, downloads of replaced files get this long to finish.
 const DOWNLOAD_TIME: Duration = Duration::from_secs(60);
 const BACKUP_POLL: Duration = Duration::from_secs(2);
-/// Changes are dated by the clock of their leader, which may be ahead of this node's.
-const CLOCK_SKEW_MS: i64 = 2000;
 /// The pause between attempts doubles within these limits while they gain nothing.
 const PAUSE_MIN: Duration = Duration::from_secs(15);
 const PAUSE_MAX: Duration = Duration::from_secs(900);
-
-/// The progress of the continuous backup.
-pub trait BackupProgress: Send + Sync {
-    /// Whether it has stored all changes up to `at_ms` with their content, or there is no such backup. False if unknown.
-    fn has_stored(&self, at_ms: i64) -> BoxFuture<'_, bool>;
-}
 
 /// The outcome of an early pass.
 #[derive(Debug)]
@@ -52,11 +42,6 @@ pub(super) struct EarlyPass {
 }
 
 impl Collector {
-    /// Makes early passes wait for `backup`. Only the first call has an effect.
-    pub fn wait_for(&self, backup: Weak<dyn BackupProgress>) {
-        self.backup.get_or_init(|| backup);
-    }
-
     /// Serves requests to purge, and relieves a disk that is short of space. Never returns.
     pub(super) async fn collect_early(&self) {
         let mut unfinished = None;
@@ -124,9 +109,11 @@ impl Collector {
             }
         }
         let mut references = Some(self.references().await?);
-        let scanned_ms = self.clock.now_unix_ms();
+        let scanned_ms = self.now_ms();
         tokio::time::sleep(linger.unwrap_or_default()).await;
-        self.wait_for_backup(scanned_ms + CLOCK_SKEW_MS).await;
+        while !self.is_backed_up(scanned_ms).await {
+            tokio::time::sleep(BACKUP_POLL).await;
+        }
         if linger.is_some() {
             while self.is_backing_up().await? {
                 tokio::time::sleep(BACKUP_POLL).await;
@@ -153,17 +140,6 @@ impl Collector {
             if after.is_none() {
                 return Ok(EarlyPass { deleted, kept, fence_ms });
             }
-        }
-    }
-
-    /// Waits until the continuous backup has stored the changes up to `at_ms`.
-    async fn wait_for_backup(&self, at_ms: i64) {
-        while let Some(backup) = self.backup.get().and_then(Weak::upgrade) {
-            if backup.has_stored(at_ms).await {
-                return;
-            }
-            drop(backup);
-            tokio::time::sleep(BACKUP_POLL).await;
         }
     }
 

@@ -285,6 +285,27 @@ async fn a_purge_keeps_replaced_content_until_the_continuous_backup_has_stored_i
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_ordinary_pass_keeps_replaced_content_until_the_continuous_backup_has_stored_it() {
+    let bed = Fixture::new(1).await;
+    let collector = bed.nodes[0].files.collector();
+    let until_ms = Mutex::new(collector.clock.now_unix_ms());
+    let backup = Arc::new(Reached { until_ms, asked: tokio::sync::Notify::new() });
+    collector.wait_for(Arc::<Reached>::downgrade(&backup));
+    let replaced = chunks_of(&put(&bed, "f", &noise(200_000, 1)).await);
+    put(&bed, "f", b"new").await;
+    for _ in 0..3 {
+        bed.clock.pass(GRACE + LEASE);
+        assert_eq!(collector.pass().await.expect("a pass"), 0);
+    }
+    assert_eq!(collector.count().await.expect("counted").past_grace, 0);
+
+    // The backup is still behind, but has passed the scan that found the chunks.
+    *backup.until_ms.lock() = collector.clock.now_unix_ms() - 1000;
+    collector.pass().await.expect("a pass");
+    assert_eq!(counts(&bed, &replaced).await, [0]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_missed_a_purge_gets_the_request_once_with_the_retry() {
     let mut bed = Fixture::new(3).await;
     bed.stop(2).await;
