@@ -314,6 +314,18 @@ pub(super) fn units_row(line: u64, field: &str, value: &str) -> Message {
     )
 }
 
+pub(super) fn units_rows(line: u64, rows: u64, field: &str, value: &str) -> Message {
+    let (field, value) = (excerpt(field), excerpt(value));
+    message!(
+        "units_rows",
+        "the first {rows} rows, from line {line}, have text above numbers or dates, such as {value:?} in column {field:?}, and may hold units; remove them, skip them with --unit-rows {rows}, or import them with --unit-rows 0",
+        line,
+        rows,
+        field,
+        value
+    )
+}
+
 pub(super) fn totals_row(line: u64, label: &str) -> Message {
     let label = excerpt(label);
     message!(

@@ -1,4 +1,6 @@
-//! Skips the rows of units below a header, and asks about a first row that may be one.
+//! Skips the rows of units below a header, and asks about leading rows that may be such.
+//!
+//! The *leading* rows are those before the first row with a number, a date or an `_id`.
 
 use super::header::is_value;
 use super::messages;
@@ -6,11 +8,25 @@ use super::record::{Cell, Record};
 use super::survey::Survey;
 use crate::read::{Decimal, Options, Refusal, numbers};
 
-/// A column with text in the first row, and so far only numbers, dates or booleans below it.
-struct Suspect {
-    column: usize,
-    text: String,
-    has_values: bool,
+/// What a column has in the leading rows and below them.
+#[derive(Clone, Default)]
+struct Profile {
+    /// Its text in the first row.
+    first_text: Option<String>,
+    /// The number of leading rows in which it has text, and the position of the last, from 1.
+    texts: u8,
+    last_text: u8,
+    /// The number of its numbers, dates and booleans.
+    values: u64,
+    /// It has something else below the leading rows.
+    is_mixed: bool,
+}
+
+impl Profile {
+    /// A column with more text than values is one of text, whose last entries happen to be digits.
+    fn has_text_above_values(&self) -> bool {
+        !self.is_mixed && self.texts > 0 && self.values >= u64::from(self.texts)
+    }
 }
 
 /// What the first pass has seen of the rows below the header.
@@ -18,10 +34,12 @@ pub(super) struct Units {
     rows_to_skip: u8,
     /// The line of the last skipped row, or 0.
     pub(super) skipped_line: u64,
-    /// The next row is the first, and no option says what it is.
-    awaits_first: bool,
+    /// All rows so far are leading, and no option says what they are.
+    is_leading: bool,
+    leading_rows: u8,
     first_line: u64,
-    suspects: Vec<Suspect>,
+    /// One for each column; empty if there is no leading row.
+    profiles: Vec<Profile>,
 }
 
 impl Units {
@@ -29,9 +47,10 @@ impl Units {
         Self {
             rows_to_skip: options.unit_rows.unwrap_or(0),
             skipped_line: 0,
-            awaits_first: has_header && options.unit_rows.is_none(),
+            is_leading: has_header && options.unit_rows.is_none(),
+            leading_rows: 0,
             first_line: 0,
-            suspects: Vec::new(),
+            profiles: Vec::new(),
         }
     }
 
@@ -47,40 +66,56 @@ impl Units {
 
     /// Looks at the next row of data.
     pub(super) fn add(&mut self, record: &Record, surveys: &[Survey]) {
-        if std::mem::take(&mut self.awaits_first) {
-            self.first_line = record.line;
-            self.suspects = suspects(record, surveys);
+        // `--unit-rows` cannot skip more.
+        self.is_leading = self.is_leading && self.leading_rows < u8::MAX && !is_data(record, surveys);
+        if self.is_leading {
+            self.add_leading(record, surveys);
             return;
         }
-        self.suspects.retain_mut(|suspect| {
-            let cell = record.cell(suspect.column);
-            suspect.has_values |= cell.is_filled();
-            !cell.is_filled() || is_number_or_date(cell)
-        });
+        for (profile, cell) in self.profiles.iter_mut().zip(record.iter()) {
+            if profile.texts > 0 && !profile.is_mixed && cell.is_filled() {
+                profile.is_mixed = !is_number_or_date(cell);
+                profile.values += 1;
+            }
+        }
     }
 
-    /// Only the author knows whether such a row is data.
+    fn add_leading(&mut self, record: &Record, surveys: &[Survey]) {
+        self.leading_rows += 1;
+        if self.leading_rows == 1 {
+            self.first_line = record.line;
+            self.profiles = vec![Profile::default(); surveys.len()];
+        }
+        for ((profile, survey), cell) in self.profiles.iter_mut().zip(surveys).zip(record.iter()) {
+            // A declared column checks its own cells.
+            if let Cell::Text(text) = cell
+                && !text.trim().is_empty()
+                && survey.declared.is_none()
+            {
+                if self.leading_rows == 1 {
+                    profile.first_text = Some(text.to_owned());
+                }
+                profile.texts += 1;
+                profile.last_text = self.leading_rows;
+            }
+        }
+    }
+
+    /// Only the author knows whether such rows are data.
     pub(super) fn conclude(&self, surveys: &[Survey]) -> Result<(), Refusal> {
-        match self.suspects.iter().find(|suspect| suspect.has_values) {
-            Some(suspect) => Err(messages::units_row(self.first_line, &surveys[suspect.column].name, &suspect.text)),
+        let mut suspects = self.profiles.iter().zip(surveys).filter(|(profile, _)| profile.has_text_above_values());
+        let rows = suspects.clone().map(|(profile, _)| profile.last_text).max().unwrap_or(0);
+        match suspects.find_map(|(profile, survey)| Some((&survey.name, profile.first_text.as_ref()?))) {
+            Some((name, text)) if rows == 1 => Err(messages::units_row(self.first_line, name, text)),
+            Some((name, text)) => Err(messages::units_rows(self.first_line, rows.into(), name, text)),
             None => Ok(()),
         }
     }
 }
 
-/// The cells of text in the first row. A row with a number, a date or an `_id` is data, and a declared column checks its own cells.
-fn suspects(first: &Record, surveys: &[Survey]) -> Vec<Suspect> {
-    let has_id = surveys.iter().zip(first.iter()).any(|(survey, cell)| survey.name == "_id" && cell.is_filled());
-    if has_id || first.iter().any(is_number_or_date) {
-        return Vec::new();
-    }
-    let suspect = |column: usize| match first.cell(column) {
-        Cell::Text(text) if !text.trim().is_empty() && surveys[column].declared.is_none() => {
-            Some(Suspect { column, text: text.to_owned(), has_values: false })
-        }
-        _ => None,
-    };
-    (0..surveys.len()).filter_map(suspect).collect()
+fn is_data(record: &Record, surveys: &[Survey]) -> bool {
+    let has_id = surveys.iter().zip(record.iter()).any(|(survey, cell)| survey.name == "_id" && cell.is_filled());
+    has_id || record.iter().any(is_number_or_date)
 }
 
 /// Amounts such as `¥12` count as numbers.
