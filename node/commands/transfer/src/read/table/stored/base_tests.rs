@@ -183,6 +183,23 @@ fn a_row_without_an_id_is_added_once() {
 }
 
 #[test]
+fn an_added_row_that_was_deleted_returns_only_after_an_undo() {
+    let before = [tea("a", "green", 50)];
+    let after = [before[0].clone(), doc! {"name": "red", "stock": 5}, doc! {"name": "white", "stock": 5}];
+    let file = edited(&before, &after, &[]);
+    let mut stored = before.to_vec();
+    assert_eq!(import(file.clone(), &mut stored, Existing::Merge), []);
+    let id = stored.remove(1).get_str("_id").unwrap().to_owned();
+    for (origin, added) in [("function:sell", 0), ("undo", 1)] {
+        let deleted = vec![(id.clone(), origin.to_owned())];
+        let plan = super::tests::plan_after(file.clone(), &stored, deleted, Existing::Merge, "").unwrap();
+        assert_eq!(plan.findings().notes.iter().any(|note| note.code == "new_rows_deleted"), added == 0);
+        let rows = plan.rows(Place::default()).unwrap().map(Result::unwrap);
+        assert_eq!(rows.filter(|row| row.change.is_none()).count(), added, "{origin}");
+    }
+}
+
+#[test]
 fn a_cell_that_both_sides_changed_is_a_conflict() {
     let before = [tea("a", "green", 50), tea("b", "black", 20)];
     let after = [tea("a", "white", 100), tea("b", "red", 20), tea("c", "mine", 1)];

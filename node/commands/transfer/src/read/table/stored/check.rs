@@ -58,9 +58,9 @@ impl Matcher {
         if may_put_back && is_unedited && (is_outdated || deleted > 0) {
             return Err(messages::base_unedited());
         }
-        let added_earlier = match &self.base {
+        let (added_stored, added_deleted) = match &self.base {
             Some(base) => new_rows.look_up(&base.new_ids, &self.destination)?,
-            None => 0,
+            None => (0, 0),
         };
         let named = self.columns.iter().filter(|column| !column.name.is_empty());
         for (shown, column) in findings.columns.iter_mut().zip(named) {
@@ -71,10 +71,11 @@ impl Matcher {
         }
         let changed = effects.changed.0.iter().map(|(name, cells)| format!("{name}: {cells}"));
         let notes = &mut findings.notes;
-        notes.push(messages::rows_matched(existing + added_earlier, new - added_earlier));
+        notes.push(messages::rows_matched(existing + added_stored, new - added_stored - added_deleted));
         notes.extend(listing(changed, messages::cells_changed));
         notes.extend(effects.later.note(messages::base_changed));
         notes.extend((deleted > 0).then(|| messages::base_deleted(deleted)));
+        notes.extend((added_deleted > 0).then(|| messages::new_rows_deleted(added_deleted)));
         notes.extend(effects.respelled.note(messages::cells_respelled));
         notes.extend(
             effects

@@ -2,11 +2,12 @@
 //!
 //! Such a row gets an `_id` that depends only on the export, on its position among these rows and on its cells. The collection
 //! itself thus shows which of them an earlier merge has added. If one of those documents no longer has a row, any other row
-//! may be that one, edited or moved, and the workbook is refused.
+//! may be that one, edited or moved, and the workbook is refused. The history shows which rows were added and then deleted.
 
 use std::collections::HashSet;
 
 use bson::doc;
+use yunbase_docdb_core::history::UNDO;
 
 use super::messages;
 use crate::read::table::record::Record;
@@ -72,8 +73,8 @@ impl NewIds {
 pub(in crate::read::table) struct NewRow {
     line: u64,
     id: u128,
-    /// An earlier merge has added it.
-    pub(in crate::read::table) is_stored: bool,
+    /// An earlier merge has added it. Its document may have been deleted since.
+    pub(in crate::read::table) was_added: bool,
 }
 
 impl NewRow {
@@ -92,22 +93,33 @@ impl NewRows {
         let filled = record.iter().enumerate().filter(|(_, cell)| cell.is_filled());
         let cells: Vec<(usize, String)> = filled.map(|(column, cell)| (column, cell.to_text())).collect();
         let id = ids.id(self.0.len() as u128, serde_json::json!(cells).to_string().as_bytes());
-        self.0.push(NewRow { line: record.line, id, is_stored: false });
+        self.0.push(NewRow { line: record.line, id, was_added: false });
     }
 
-    /// Finds the rows that are stored, and returns their number. Refuses the table if another row may be stored too.
-    pub(super) fn look_up(&mut self, ids: &NewIds, destination: &Destination) -> Result<u64, Refusal> {
+    /// Finds the rows that were added, and returns how many are stored and how many deleted. Refuses the table if another row may
+    /// be stored too.
+    pub(super) fn look_up(&mut self, ids: &NewIds, destination: &Destination) -> Result<(u64, u64), Refusal> {
         if self.0.is_empty() {
-            return Ok(0);
+            return Ok((0, 0));
         }
-        let (mut without_row, mut count) = (ids.stored(destination)?, 0);
+        let (mut without_row, mut stored) = (ids.stored(destination)?, 0);
         for row in &mut self.0 {
-            row.is_stored = without_row.remove(&row.id);
-            count += u64::from(row.is_stored);
+            row.was_added = without_row.remove(&row.id);
+            stored += u64::from(row.was_added);
         }
-        match self.0.iter().find(|row| !row.is_stored) {
+        let absent: Vec<&mut NewRow> = self.0.iter_mut().filter(|row| !row.was_added).collect();
+        let mut deleted = 0;
+        if !absent.is_empty() {
+            let origins = destination.collection.last_origins(absent.iter().map(|row| row.id()).collect())?;
+            for (row, origin) in absent.into_iter().zip(origins) {
+                // An import that was undone can be repeated.
+                row.was_added = origin.is_some_and(|origin| origin != UNDO);
+                deleted += u64::from(row.was_added);
+            }
+        }
+        match self.0.iter().find(|row| !row.was_added) {
             Some(row) if !without_row.is_empty() => Err(messages::new_row_changed(row.line)),
-            _ => Ok(count),
+            _ => Ok((stored, deleted)),
         }
     }
 

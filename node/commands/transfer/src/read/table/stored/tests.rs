@@ -16,8 +16,8 @@ use crate::write::tests::{NAMES, any_value, export, options, value};
 use crate::write::{self, Format, Precision};
 use crate::{Source, WorkbookKey};
 
-/// A collection with small pages.
-struct Memory(Vec<Document>);
+/// A collection with small pages, and the `_id`s of its deleted documents with the origins that deleted them.
+struct Memory(Vec<Document>, Vec<(String, String)>);
 
 fn matches(document: &Document, filter: &Document) -> bool {
     if let Ok(branches) = filter.get_array("$or") {
@@ -39,6 +39,11 @@ impl Collection for Memory {
         let documents: Vec<Bytes> = page.map(|document| document.to_vec().unwrap().into()).collect();
         let position = found.next().map_or(0, |_| after.len() + documents.len());
         Ok(Page { documents, next: vec![0; position].into() })
+    }
+
+    fn last_origins(&self, ids: Vec<String>) -> Result<Vec<Option<String>>, Refusal> {
+        let origin = |id: String| self.1.iter().find(|(deleted, _)| *deleted == id).map(|(_, origin)| origin.clone());
+        Ok(ids.into_iter().map(origin).collect())
     }
 
     fn source(&self) -> Result<Option<Source>, Refusal> {
@@ -64,8 +69,19 @@ pub(super) fn plan(
     existing: Existing,
     flags: &str,
 ) -> Result<Plan, Refusal> {
+    plan_after(file, stored, Vec::new(), existing, flags)
+}
+
+/// Plans for a collection whose history has the `deleted` documents.
+pub(super) fn plan_after(
+    file: impl Into<Vec<u8>>,
+    stored: &[Document],
+    deleted: Vec<(String, String)>,
+    existing: Existing,
+    flags: &str,
+) -> Result<Plan, Refusal> {
     let options = Flags::parse_from(["import"].into_iter().chain(flags.split_whitespace())).options;
-    let destination = Destination { collection: Arc::new(Memory(stored.to_vec())), existing };
+    let destination = Destination { collection: Arc::new(Memory(stored.to_vec(), deleted)), existing };
     inspect_for(Input::stream(Cursor::new(file.into())), &options, Some(destination))
 }
 
