@@ -28,6 +28,7 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("collection_exists", "collection '{collection}' already exists in environment '{env}'"),
     ("collection_exists", "collection '{collection}' already exists in environment '{env}'; drop it first or choose another name"),
     ("collection_reserved", "collections whose names begin with `_sys.` or `_cluster.` are reserved for the system; use the corresponding management API"),
+    ("collection_unlinked_documents", "a unique index or a schema keeps {count} documents of the collection under an openid that their owner has unlinked since; the server log has the cause; have that user link the account again, restore the collection, and then unlink it"),
     ("index_missing", "index '{index}' does not exist in collection '{collection}'"),
     ("index_exists", "index '{index}' already exists with a different definition, or its build failed; drop it first"),
     ("index_parallel_arrays", "index '{index}' cannot index parallel arrays: '{first}' and '{second}'; make one of them a single value"),
@@ -35,6 +36,7 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     // History.
     ("history_reach", "{what} the history of collection '{collection}', which begins at {since}; a drop, a restore or a full disk begins it anew; check the selection with `yunbase db history`, or for older changes restore a copy with `yunbase backup restore --as NEW --at TIME`; a copy lacks the writes of all payments and refunds after its moment, so if you take documents from it, apply those writes again by hand"),
     ("history_collection_missing", "collection `{collection}` does not exist; if it was dropped, `yunbase db collection restore` brings it back with its history"),
+    ("undo_unlink_level", "a user has unlinked a WeChat account, and an undo needs feature level {needed} to keep her data from its next user; complete the upgrade with `yunbase cluster upgrade finalize`"),
     // Policies.
     ("callers_required", "`{function}` cannot lose its `callers`, because a push route or an order of the last 90 days names it; change the list instead"),
     ("compatibility_level", "`{name}` {value} needs feature level {needed}, but the cluster is at {level}; finalize the upgrade first"),
@@ -106,6 +108,7 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("function_event_size", "the event is {size} bytes, which exceeds the limit of {limit}"),
     ("functions_limit", "an environment can have at most {limit} functions"),
     ("function_path_taken", "the path `{path}` is already routed to function `{function}`; remove it from that function first"),
+    ("rollback_trigger_moved", "version {number} of `{name}` would bring back its trigger `{trigger}`, which may have moved to `{twin}`, so both would run; to move it back, deploy `{name}` with the trigger and `{function}` without it together; otherwise deploy the earlier code of `{name}`, with the trigger only if both are meant to run"),
     ("cron_invalid", "invalid cron expression `{cron}`: {detail}"),
     // Files.
     ("file_missing", "file `{path}` does not exist"),
@@ -116,6 +119,8 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("user_missing", "no user has the id, openid, name or address `{id}`; see `yunbase user list`"),
     ("user_ambiguous", "`{id}` is ambiguous: it is {detail}; specify the user by uid"),
     ("user_address_taken", "the address belongs to another user; remove it there with `yunbase user address '{user}' --remove '{address}'`"),
+    ("unlink_documents_stay", "{count} documents cannot be separated from the WeChat account; an administrator finds the cause in the server log"),
+    ("unlink_leaves_data", "nothing was unlinked, because the next user of the WeChat account would get what has its openid or unionid: {places}; change or remove all such data, or accept that with `yunbase user address {user} --remove {address} --leave-data`"),
     ("email_invalid", "the e-mail address is not valid; use a form such as ann@example.com"),
     ("phone_invalid", "the phone number is not valid; use a form such as 13800000000 or +852 61230000"),
     ("user_exists", "the user name is already taken; choose another"),
@@ -148,6 +153,9 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     // Environments and the cluster.
     ("environment_missing", "environment `{env}` does not exist"),
     ("restore_running", "a restore of environment `{env}` is running; wait until it has ended"),
+    ("restore_payments_expired", "the restore is refused, because it would lose payments or refunds whose notices have expired after seven days ({count}, such as `{id}`); restore a copy with `--as NEW`, which lacks the later payments and refunds, and enter them from the merchant's bill before you take documents from it or it replaces `{env}`"),
+    ("restore_payments_unrecorded", "the restore is refused, because it could lose {payments}; restore a copy with `--as NEW`, which lacks the later payments and refunds, and enter them from the merchant's bill before you take documents from it or it replaces `{env}`"),
+    ("restore_locks_out", "the lost timeline has removed every owner, or changed the role or the password of each; add a new owner with `yunbase operator add NAME --role owner`, and repeat the restore"),
     ("repository_invalid", "the repository `{repository}` must be an absolute path on the nodes, or an s3:// URL"),
     ("no_majority", "this node cannot reach a majority of group {group}; use another node"),
     ("no_leader", "timed out waiting for a leader of group {group}; retry"),

@@ -123,7 +123,7 @@ fn every_template_matches_a_message_of_the_server() {
     let mut sources = String::new();
     let crates = "common/base common/insight common/net common/policy common/router common/rules docdb/core workers \
         protocols/api protocols/json-api services/auth services/backups services/cluster \
-        services/functions services/files";
+        services/functions services/files services/repository";
     for name in crates.split(' ') {
         read_sources(&Path::new(NODE).join(name).join("src"), &mut sources);
     }
