@@ -265,7 +265,7 @@ async function main() {
     process.env.LANGUAGE = 'en';
     // For the stand-in of a phone.
     fs.writeFileSync(path.join(work, 'package.json'), '{}');
-    execSync('npm install --ignore-scripts --loglevel=error ws@8.18.3', { cwd: work });
+    execSync('npm install --ignore-scripts --loglevel=error ws@8.23.4', { cwd: work });
     process.env.YUNBASE_MINI_PROGRAM_DIR = work;
     await createProject();
     await serveDetached();
