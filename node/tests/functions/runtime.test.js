@@ -12,7 +12,7 @@ const { folderWith } = require('./runtime-folders');
 const { cli, collection, dev, eventually, newFunction, refusal, rows } = harness;
 const OLD_SDKS = ['0.8', '1', '2.0', '2.2'];
 const SDK = "const cloud = require('wx-server-sdk'); cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });";
-const names = Object.fromEntries(['unawaited', 'polling', 'busy', 'files', 'rooted', 'who', 'claimed', 'legacy', 'removed', 'variables', ...OLD_SDKS].map((key) => [key, newFunction()]));
+const names = Object.fromEntries(['unawaited', 'polling', 'busy', 'files', 'rooted', 'who', 'claimed', 'legacy', 'removed', 'protocols', 'variables', ...OLD_SDKS].map((key) => [key, newFunction()]));
 const call = (key, data, user) => harness.call(names[key], data, { node: dev.http[0], token: user?.token });
 const users = [];
 
@@ -113,6 +113,16 @@ const removed = async () => {
   };
 };
 
+const protocols = async () => {
+  let offered;
+  // The server has no certificate, so the handshake ends after the offer.
+  const server = require('tls').createServer({ ALPNCallback: (hello) => void (offered = hello.protocols) });
+  await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+  await fetch(`https://127.0.0.1:${server.address().port}`).catch(() => {});
+  server.close();
+  return offered;
+};
+
 const variables = async () => {
   const printed = require('util').inspect(process.env, { customInspect: false });
   return { isPrinted: /TCB_CONTEXT_CNFG: /.test(printed), isFrozen: Reflect.preventExtensions(process.env) };
@@ -127,6 +137,7 @@ test.before(async () => {
     [names.rooted]: { main: async () => require('helper'), files: { 'helper.js': 'module.exports = 42;' } },
     [names.legacy]: { main: legacy, config: { timeout: 30 } },
     [names.removed]: { main: removed },
+    [names.protocols]: { main: protocols },
     [names.variables]: { main: variables },
     [names.claimed]: { main: async (event) => event.userInfo.openId ?? 'none' },
     [names.who]: { main: async () => process.env.WX_OPENID },
@@ -160,6 +171,10 @@ test('old packages find the APIs of Node.js 24 that they use, and no web storage
     isStream: true,
     storage: ['undefined', 'undefined'],
   });
+});
+
+test('`fetch` does not offer HTTP/2, which would mix the requests of calls on one socket', async () => {
+  assert.deepEqual(await call('protocols'), ['http/1.1']);
 });
 
 test('`process.env` can be printed, and cannot be frozen', async () => {
