@@ -75,7 +75,7 @@ fn print_row(case: Case, plain: Rates, store: Rates) {
 fn content(number: u64, bytes: usize) -> Vec<u8> {
     let mut content = vec![0; bytes];
     let mut state = number.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
-    for word in content.chunks_exact_mut(8) {
+    for word in content.as_chunks_mut::<8>().0 {
         state ^= state << 13;
         state ^= state >> 7;
         state ^= state << 17;

@@ -56,6 +56,7 @@ impl Proxy {
         } else if is_https {
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         }
+        #[expect(deprecated, reason = "the provider with post-quantum key exchange needs a second library of ciphers")]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let tls = rustls::ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()

@@ -58,8 +58,8 @@ pub(crate) fn is_gray(bytes: &[u8], channels: usize) -> bool {
 
 fn from_cmyk(mut inks: Vec<u8>, transform: Option<&Transform8BitExecutor>) -> Result<Vec<u8>, Error> {
     let Some(transform) = transform else {
-        let mixed = |pixel: &[u8]| [0, 1, 2].map(|ink| (u16::from(pixel[ink]) * u16::from(pixel[3]) / 255) as u8);
-        return Ok(inks.chunks_exact(4).flat_map(mixed).collect());
+        let mixed = |pixel: &[u8; 4]| [0, 1, 2].map(|ink| (u16::from(pixel[ink]) * u16::from(pixel[3]) / 255) as u8);
+        return Ok(inks.as_chunks::<4>().0.iter().flat_map(mixed).collect());
     };
     for ink in &mut inks {
         *ink = !*ink;

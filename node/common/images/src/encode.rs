@@ -19,12 +19,12 @@ fn failed(format: &str, why: impl std::fmt::Display) -> Error {
 
 /// Transparent areas become white.
 pub(crate) fn jpeg(pixels: &DynamicImage, quality: u8) -> Result<Vec<u8>, Error> {
-    let on_white = |pixel: &[u8]| {
+    let on_white = |pixel: &[u8; 4]| {
         let alpha = u32::from(pixel[3]);
         [0, 1, 2].map(|at| ((u32::from(pixel[at]) * alpha + 255 * (255 - alpha)) / 255) as u8)
     };
     let opaque: Cow<'_, [u8]> = match pixels.color().has_alpha() {
-        true => pixels.as_bytes().chunks_exact(4).flat_map(on_white).collect(),
+        true => pixels.as_bytes().as_chunks::<4>().0.iter().flat_map(on_white).collect(),
         false => pixels.as_bytes().into(),
     };
     let mut bytes = Vec::new();

@@ -70,6 +70,7 @@ pub fn public_client_config() -> Result<rustls::ClientConfig, rustls::Error> {
 
 /// TLS settings for servers that are verified against `roots`.
 pub fn client_config(roots: rustls::RootCertStore) -> Result<rustls::ClientConfig, rustls::Error> {
+    #[expect(deprecated, reason = "the provider with post-quantum key exchange needs a second library of ciphers")]
     let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
     let builder = rustls::ClientConfig::builder_with_provider(provider);
     Ok(builder.with_safe_default_protocol_versions()?.with_root_certificates(roots).with_no_client_auth())

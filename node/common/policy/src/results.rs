@@ -76,7 +76,7 @@ impl Enforcer {
         let total = self.result_totals.0.get_with_by_ref(&key, Arc::default);
         if kind == KeyKind::Numbered {
             let within = |used: u64| used.checked_add(bytes).filter(|sum| *sum <= limit);
-            return total.numbered.fetch_update(Ordering::Relaxed, Ordering::Relaxed, within).is_ok();
+            return total.numbered.try_update(Ordering::Relaxed, Ordering::Relaxed, within).is_ok();
         }
         let before = total.explicit.fetch_add(bytes, Ordering::Relaxed);
         let uncharged_max = limit / UNCHARGED_DIVISOR;

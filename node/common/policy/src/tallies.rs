@@ -94,7 +94,7 @@ impl Allowance {
         let (amount, limit) = (signed(amount), signed(self.limit));
         let within = |used: i64| used.checked_add(amount).filter(|total| *total <= limit);
         let used = &self.tally.used;
-        match used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, within) {
+        match used.try_update(Ordering::Relaxed, Ordering::Relaxed, within) {
             Ok(_) => {
                 self.tally.unsaved.fetch_add(amount, Ordering::Relaxed);
                 Ok(())

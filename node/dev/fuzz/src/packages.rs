@@ -24,7 +24,7 @@ fn check_packed(summary: &Summary, packed: &[u8]) {
 pub(crate) fn tar(input: &[u8]) -> bool {
     // Mutations would almost never pass the checksum of a header.
     let mut input = input.to_vec();
-    let blocks = input.chunks_exact_mut(BLOCK_BYTES);
+    let blocks = input.as_chunks_mut::<BLOCK_BYTES>().0.iter_mut();
     for block in blocks.filter(|block| block[257..].starts_with(b"ustar")) {
         let mut header = tar::Header::from_byte_slice(block).clone();
         header.set_cksum();

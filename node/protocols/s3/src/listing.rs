@@ -82,7 +82,7 @@ impl S3Service {
         };
         let query = ListQuery { after, prefix: prefix.clone(), delimiter: delimiter.clone(), limit: max_keys };
         let listing = self.page(context, &input.bucket, query).await?;
-        let owner = Some(owner(&input.bucket)).filter(|_| input.fetch_owner == Some(true));
+        let owner = (input.fetch_owner == Some(true)).then_some(owner(&input.bucket));
         Ok(ListObjectsV2Output {
             next_continuation_token: listing.next.as_deref().map(token),
             is_truncated: Some(listing.next.is_some()),

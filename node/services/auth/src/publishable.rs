@@ -30,7 +30,7 @@ const KEYS_MAX: u64 = 16;
 /// The session and the environment of a publishable key, `pk_DIGITS_ENV`.
 pub fn parse(key: &str) -> Option<(&str, &str)> {
     let (id, rest) = key.split_at_checked(ID_BYTES)?;
-    Some((id, rest.strip_prefix('_')?)).filter(|_| id.starts_with(PREFIX))
+    id.starts_with(PREFIX).then_some((id, rest.strip_prefix('_')?))
 }
 
 impl Auth {

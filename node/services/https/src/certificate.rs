@@ -115,14 +115,19 @@ impl Certificate {
         // The parser's error could quote a line of the key.
         let key = PrivateKeyDer::from_pem_slice(key).ok();
         let key = key.context("there is no unencrypted PEM private key")?;
-        let key = CertifiedKey::from_der(chain, key, &ring::default_provider())
+        let key = CertifiedKey::from_der(chain, key, &provider())
             .context("the key is unusable or does not belong to the first certificate")?;
         Ok(Self { config: server_config(key, &[b"h2", b"http/1.1"])?, details })
     }
 }
 
+#[expect(deprecated, reason = "the provider with post-quantum key exchange needs a second library of ciphers")]
+fn provider() -> rustls::crypto::CryptoProvider {
+    ring::default_provider()
+}
+
 pub(crate) fn server_config(key: CertifiedKey, protocols: &[&[u8]]) -> Result<Arc<ServerConfig>, rustls::Error> {
-    let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let mut config = ServerConfig::builder_with_provider(Arc::new(provider()))
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(key)));

@@ -45,7 +45,7 @@ impl Loan<'_> {
     /// Borrows or returns until it has `wanted` MiB, or all that is available.
     fn resize(&mut self, wanted: u64) {
         let had = self.mib;
-        let _ = self.unused_mib.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |unused| {
+        let _ = self.unused_mib.try_update(Ordering::Relaxed, Ordering::Relaxed, |unused| {
             self.mib = wanted.min(unused + had);
             Some(unused + had - self.mib)
         });

@@ -42,7 +42,7 @@ pub(super) struct Book {
 
 impl Book {
     fn admit(&self, now_ms: i64) -> bool {
-        let taken = self.rested_at_ms.fetch_update(Relaxed, Relaxed, |at_ms| {
+        let taken = self.rested_at_ms.try_update(Relaxed, Relaxed, |at_ms| {
             (at_ms < now_ms + BURST * INTERVAL_MS).then(|| at_ms.max(now_ms) + INTERVAL_MS)
         });
         if taken.is_err() {

@@ -188,7 +188,7 @@ impl<'a> InTransaction<'a> {
             matched: 0,
             modified: 0,
             upserted_id,
-            document: Some(document).filter(|_| update.return_document),
+            document: update.return_document.then_some(document),
         })
     }
 

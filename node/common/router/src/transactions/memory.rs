@@ -36,7 +36,7 @@ impl Share {
         } else {
             let more = bytes - self.bytes;
             let grown = |used: usize| used.checked_add(more).filter(|sum| *sum <= BYTES_MAX);
-            if used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, grown).is_err() {
+            if used.try_update(Ordering::Relaxed, Ordering::Relaxed, grown).is_err() {
                 return Err(Failure::new(
                     ErrorCode::ExceedRequestLimit,
                     format!(

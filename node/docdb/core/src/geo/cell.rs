@@ -42,7 +42,7 @@ pub(crate) fn of_geometry(geometry: &Geometry) -> Vec<i64> {
 pub(crate) fn ranges(caps: &[Cap]) -> Vec<(i64, i64)> {
     let mut ranges = Vec::new();
     for cell in covering(&grids(caps, GEO_QUERY_CELLS_MAX), GEO_QUERY_CELLS_MAX) {
-        let inside = (cell & -cell) - 1;
+        let inside = cell.isolate_lowest_one() - 1;
         ranges.push((cell - inside, cell + inside));
         let mut around = cell;
         while let Some(parent) = parent(around) {
@@ -62,7 +62,7 @@ pub(crate) fn ranges(caps: &[Cap]) -> Vec<(i64, i64)> {
 }
 
 fn parent(cell: i64) -> Option<i64> {
-    let low = (cell & -cell) << 2;
+    let low = cell.isolate_lowest_one() << 2;
     (low <= 1 << (2 * LEVELS)).then_some((cell & -low) | low)
 }
 

@@ -75,7 +75,7 @@ impl Allowance {
     /// Counts one thumbnail, or fails if concurrent requests have reached the limit.
     pub(super) fn spend(self) -> StorageResult<()> {
         let next = |made: usize| (made < self.limit).then_some(made + 1);
-        let counted = self.made.fetch_update(Relaxed, Relaxed, next);
+        let counted = self.made.try_update(Relaxed, Relaxed, next);
         counted.map(drop).map_err(|_| exceeded(self.limit))
     }
 }

@@ -54,7 +54,7 @@ impl<'a> Machine<'a> {
 
     /// The text of each group after a successful search with a capturing program.
     pub(super) fn groups(&self) -> Vec<Option<Range<usize>>> {
-        let pairs = self.slots.chunks_exact(2).take(self.program.groups);
+        let pairs = self.slots.as_chunks::<2>().0.iter().take(self.program.groups);
         pairs.map(|pair| (pair[0] <= pair[1] && pair[1] != UNSET).then_some(pair[0]..pair[1])).collect()
     }
 
