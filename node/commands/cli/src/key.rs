@@ -36,6 +36,9 @@ enum Verb {
         /// Create a key for web pages, which gives only what the rules give a visitor
         #[arg(long, conflicts_with = "temporary")]
         publishable: bool,
+        /// Create a key that reads documents and files, and can change nothing
+        #[arg(long, conflicts_with = "publishable")]
+        read_only: bool,
         /// Create a key that expires and is valid only with its session token
         #[arg(long, requires = "hours")]
         temporary: bool,
@@ -81,24 +84,38 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
         Verb::Delete { id, change } if publishable::env_of(&id).is_some() => {
             publishable::delete(management, &id, change.dry_run).await
         }
-        Verb::Create { env, change, .. } if change.dry_run => {
+        Verb::Create { env, read_only, change, .. } if change.dry_run => {
+            let key = if read_only { "a read-only key" } else { "a key" };
             let Some(env) = env else {
-                return Ok(would("create a key for all environments"));
+                return Ok(would(format!("create {key} for all environments")));
             };
             let known = environments(management).await?;
             if known.iter().any(|known| known.name == env) {
-                return Ok(would(format!("create a key for environment {env}")));
+                return Ok(would(format!("create {key} for environment {env}")));
             }
             let message = format!("environment `{env}` does not exist");
             Err(CliError::new(Exit::NotFound, message))
         }
-        Verb::Create { env, hours, .. } => {
-            let request =
-                CreateKeyRequest { env: env.clone().unwrap_or_default(), temporary_hours: hours.unwrap_or(0) };
+        Verb::Create { env, hours, read_only, .. } => {
+            let request = CreateKeyRequest {
+                env: env.clone().unwrap_or_default(),
+                temporary_hours: hours.unwrap_or(0),
+                read_only,
+            };
             let key = management.create_key(request).await?;
+            // A node of 0.6.0 ignores the field, and creates a key with full rights.
+            if read_only && !key.read_only {
+                management.delete_key(DeleteKeyRequest { secret_id: key.secret_id }).await?;
+                let message =
+                    "the node is too old to create a read-only key; upgrade all nodes and finalize the upgrade";
+                return Err(CliError::new(Exit::Unsafe, message));
+            }
             let mut printed = json!({
                 "secret_id": key.secret_id, "secret_key": key.secret_key, "environment": env,
             });
+            if read_only {
+                printed["read_only"] = true.into();
+            }
             if !key.session_token.is_empty() {
                 printed["session_token"] = key.session_token.into();
             }
@@ -139,7 +156,7 @@ fn utc_time(unix_ms: i64) -> String {
 fn row(key: &Key) -> Value {
     let env = Some(&key.env).filter(|env| !env.is_empty());
     let until = (key.expires_at_ms != 0).then(|| utc_time(key.expires_at_ms));
-    json!({ "secret_id": key.secret_id, "environment": env, "until": until })
+    json!({ "secret_id": key.secret_id, "environment": env, "until": until, "read_only": key.read_only })
 }
 
 #[cfg(test)]
@@ -180,6 +197,15 @@ mod tests {
         key(&fake, &["delete", id]).await.unwrap();
         let again = key(&fake, &["delete", id]).await.unwrap_err();
         assert_eq!(again.exit, Exit::NotFound);
+    }
+
+    #[tokio::test]
+    async fn no_key_is_left_if_the_node_ignores_that_it_must_be_read_only() {
+        let fake = Fake::start().await;
+        let refused = key(&fake, &["create", "--read-only"]).await.unwrap_err();
+        assert_eq!(refused.exit, Exit::Unsafe);
+        let Printed::Rows(left) = key(&fake, &["list"]).await.unwrap() else { panic!("rows") };
+        assert!(left.is_empty());
     }
 
     #[tokio::test]

@@ -145,6 +145,10 @@ async fn check(action: Action, account: Option<String>, matches: &ArgMatches) ->
 }
 
 fn refusal(caller: &WhoAmIResponse, action: Action, place: Place<'_>) -> Option<String> {
+    if caller.read_only && !action.is_for_read_only_key() {
+        let name = action.name();
+        return Some(format!("this key is read-only and may not perform `{name}`; use a key with full rights"));
+    }
     let grant = |role, env: &str| Grant { role, env: (!env.is_empty()).then(|| env.to_owned()) };
     let (grants, who, remedy) = if caller.operator.is_empty() {
         let who = format!("this key of environment `{}`", caller.env);
@@ -191,6 +195,7 @@ mod tests {
             (key(""), [true, true]),
             (key("shop"), [true, false]),
             (key("other"), [false, false]),
+            (WhoAmIResponse { read_only: true, ..key("") }, [false, false]),
         ] {
             let changes = [(Action::DataWrite, Place::Environment("shop")), (Action::KeyChange, Place::Cluster)];
             let allowed = changes.map(|(action, place)| refusal(&caller, action, place).is_none());

@@ -312,6 +312,8 @@ pub struct SecretKey {
     pub session_token: Option<String>,
     /// When the key ceases to open anything, in milliseconds since 1970; `None` = never.
     pub expires_at_ms: Option<i64>,
+    /// Whether the key can only read.
+    pub is_read_only: bool,
 }
 
 impl SecretKey {

@@ -14,7 +14,8 @@
 //! | create and drop collections and indexes | environment | yes | yes | |
 //! | set rules | environment | yes | yes | |
 //! | deploy and configure functions | environment | yes | yes | |
-//! | read documents, plans of queries, files, code and logs of functions | environment | yes | yes | |
+//! | read documents, plans of queries and files | environment | yes | yes | |
+//! | read the code, variables and logs of functions, traces and services | environment | yes | yes | |
 //! | write documents and files, call functions | environment | yes | yes | |
 //! | see end users, their sessions, refusals by rules | environment | yes | yes | |
 //! | change end users and end their sessions | environment | yes | yes | |
@@ -22,6 +23,8 @@
 //!
 //! The owner role covers the whole cluster. The developer and viewer roles cover either all environments or one named
 //! environment. Every operator may list and end their own sessions and change their own password.
+//!
+//! A read-only key may do what a viewer may, and read documents and files.
 
 use serde::{Deserialize, Serialize};
 use yunbase_docdb_core::op::Op;
@@ -106,7 +109,9 @@ pub enum Action {
     RulesChange,
     /// Deploy, configure and delete functions.
     FunctionChange,
-    /// Read documents and plans of queries; list, read and check files; read the code and the logs of functions.
+    /// Read the code, variables, logs and dead letters of functions, traces and services, which may all contain credentials.
+    FunctionRead,
+    /// Read documents and plans of queries; list, read and check files.
     DataRead,
     /// Write documents and files.
     DataWrite,
@@ -135,7 +140,7 @@ const OWNERS: &[Role] = &[Role::Owner];
 
 impl Action {
     /// All actions.
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 19] = [
         Self::ClusterView,
         Self::ClusterChange,
         Self::EnvironmentChange,
@@ -149,6 +154,7 @@ impl Action {
         Self::SchemaChange,
         Self::RulesChange,
         Self::FunctionChange,
+        Self::FunctionRead,
         Self::DataRead,
         Self::DataWrite,
         Self::UserView,
@@ -172,6 +178,7 @@ impl Action {
             Self::SchemaChange => ("schema.change", BUILDERS),
             Self::RulesChange => ("rules.change", BUILDERS),
             Self::FunctionChange => ("function.change", BUILDERS),
+            Self::FunctionRead => ("function.read", BUILDERS),
             Self::DataRead => ("data.read", BUILDERS),
             Self::DataWrite => ("data.write", BUILDERS),
             Self::UserView => ("user.view", BUILDERS),
@@ -188,6 +195,11 @@ impl Action {
     /// Whether `role` may do it, where the role holds.
     pub fn is_for(self, role: Role) -> bool {
         self.row().1.contains(&role)
+    }
+
+    /// Whether a read-only key may do it.
+    pub fn is_for_read_only_key(self) -> bool {
+        self == Self::DataRead || self.is_for(Role::Viewer)
     }
 
     /// Whether it changes anything.

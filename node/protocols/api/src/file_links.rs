@@ -64,8 +64,9 @@ impl FileLinks for FileLinkService {
         request: Request<GetLastingLinksRequest>,
     ) -> Result<Response<GetLastingLinksResponse>, Status> {
         let env = &request.get_ref().env;
+        // A link publishes its file for good, also after the caller's key is revoked, so reading is not enough.
         let Call { scope, .. } =
-            self.authenticator.begin(&request, "FileLinks/GetLastingLinks", Action::DataRead, env).await?;
+            self.authenticator.begin(&request, "FileLinks/GetLastingLinks", Action::DataWrite, env).await?;
         match self.links(&scope, request.into_inner().paths).await {
             Ok(links) => Ok(Response::new(GetLastingLinksResponse { links })),
             Err(error) => Err(wire::status_of(error, &scope.request_id)),

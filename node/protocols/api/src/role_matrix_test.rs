@@ -47,6 +47,7 @@ const EXPECTED: &[(&str, bool, bool, bool)] = &[
     ("schema.change", true, true, false),
     ("rules.change", true, true, false),
     ("function.change", true, true, false),
+    ("function.read", true, true, false),
     ("data.read", true, true, false),
     ("data.write", true, true, false),
     ("user.view", true, true, false),
@@ -106,7 +107,7 @@ fn several_roles_add_up_and_keys_open_what_they_are_for() {
     assert!(may(Action::DataWrite, ENV) && !may(Action::DataWrite, OTHER_ENV));
     assert!(may(Action::SchemaView, OTHER_ENV));
 
-    let key = |env: Option<&str>| Access::Key { id: "k".into(), env: env.map(str::to_owned) };
+    let key = |env: Option<&str>| Access::Key { id: "k".into(), env: env.map(str::to_owned), is_read_only: false };
     for action in Action::ALL {
         for place in [Place::Cluster, Place::Environment(ENV), Place::Anywhere] {
             assert!(key(None).allows(action, place));
@@ -116,6 +117,20 @@ fn several_roles_add_up_and_keys_open_what_they_are_for() {
         for place in [Place::Cluster, Place::Environment(OTHER_ENV), Place::Anywhere] {
             assert!(!key(Some(ENV)).allows(action, place), "{action:?} {place:?}");
         }
+    }
+}
+
+#[test]
+fn a_read_only_key_reads_only_where_it_is_valid() {
+    let allowed = |env: Option<&str>, place: Place<'_>| {
+        let key = Access::Key { id: "k".into(), env: env.map(str::to_owned), is_read_only: true };
+        Vec::from_iter(Action::ALL.into_iter().filter(|action| key.allows(*action, place)).map(Action::name))
+    };
+    let reads = ["cluster.view", "audit.view", "schema.view", "data.read"];
+    assert_eq!(allowed(None, Place::Cluster), reads);
+    assert_eq!(allowed(Some(ENV), Place::Environment(ENV)), reads);
+    for place in [Place::Cluster, Place::Environment(OTHER_ENV), Place::Anywhere] {
+        assert!(allowed(Some(ENV), place).is_empty(), "{place:?}");
     }
 }
 
@@ -223,7 +238,7 @@ async fn the_gate_holds_every_operation_to_the_role() {
                 Gate::new(bed.clone(), transactions, Some(node(&bed)), access, None)
             };
             let (under_test, administrator) =
-                (gate(access(role, own)), gate(Access::Key { id: "k".into(), env: None }));
+                (gate(access(role, own)), gate(Access::Key { id: "k".into(), env: None, is_read_only: false }));
             let holds = own.is_none_or(|own| own == env);
             for (action, op) in every_kind_of_operation() {
                 let action = Action::ALL.into_iter().find(|known| known.name() == action).unwrap();

@@ -65,10 +65,10 @@ impl TraceService {
 
     /// Returns a query for the spans that the caller may see.
     async fn admit<T>(&self, request: &Request<T>, method: &str, env: &str) -> Result<(SpansRequest, Scope), Status> {
-        let call = self.authenticator.begin(request, method, Action::DataRead, env).await?;
+        let call = self.authenticator.begin(request, method, Action::FunctionRead, env).await?;
         let query = SpansRequest {
             env: env.to_owned(),
-            with_unplaced: call.admitted.access.allows(Action::DataRead, Place::Cluster),
+            with_unplaced: call.admitted.access.allows(Action::FunctionRead, Place::Cluster),
             ..SpansRequest::default()
         };
         Ok((query, call.scope))

@@ -31,7 +31,7 @@ impl Identity {
     pub(super) fn administrator(state: &GatewayState, proven: Proven, named: Named) -> Result<Self, Failure> {
         let env = named.settle(state, proven.env.clone())?;
         environment::check(state, &env, proven.env.as_deref())?;
-        let access = Access::Key { id: proven.key_id.clone(), env: proven.env };
+        let access = Access::Key { id: proven.key_id.clone(), env: proven.env, is_read_only: proven.is_read_only };
         let caller = Caller::Administrator { key_id: proven.key_id };
         Ok(Self { caller, env, access })
     }

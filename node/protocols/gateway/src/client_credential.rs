@@ -8,6 +8,7 @@ use yunbase_auth::operators::access::Access;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::keys::{Grant, Right};
+use yunbase_base::roles::{Action, Place};
 use yunbase_net::body::Members;
 
 use crate::GatewayState;
@@ -43,6 +44,8 @@ pub(super) async fn answer(
         let message = "only a secret key can be exchanged for a token; use the token that you have";
         return Err(Failure::new(ErrorCode::PermissionDenied, message, Retry::Never));
     };
+    // The token has full rights in its environment.
+    identity.access.check(Action::DataWrite, Place::Environment(&identity.env))?;
     let keys = &door(state)?.keys;
     // A function's token keeps its name and its user. No token outlives the key that it was issued for.
     let mut grant = keys.grant_of(id).unwrap_or_else(|| Grant {

@@ -188,6 +188,7 @@ impl KeyDirectory for Keys {
             env,
             session_token: expires_at_ms.map(|_| SESSION_TOKEN.to_owned()),
             expires_at_ms,
+            is_read_only: false,
         })
     }
 

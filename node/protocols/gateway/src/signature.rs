@@ -55,6 +55,8 @@ pub(crate) struct Proven {
     pub(crate) key_id: String,
     /// The one environment it opens; `None` = all.
     pub(crate) env: Option<String>,
+    /// Whether it can only read.
+    pub(crate) is_read_only: bool,
 }
 
 /// The parts of a multipart body that are not text, by name.
@@ -141,7 +143,7 @@ fn admit(key: SecretKey, session_token: &str, now_unix_ms: i64) -> Result<Proven
     if !key.in_force(now_unix_ms) {
         return Err(refusal("this temporary key has expired; get a new one"));
     }
-    Ok(Proven { key_id: key.id, env: key.env })
+    Ok(Proven { key_id: key.id, env: key.env, is_read_only: key.is_read_only })
 }
 
 /// Looks up the key and lets `verify` judge it; an unknown key is judged like a known one.
@@ -167,7 +169,14 @@ pub(crate) fn prove_api_key(token: &str, keys: &dyn KeyDirectory) -> Result<Secr
 
 /// Stands in for a key that is not there, so that looking for one takes as long as finding one.
 fn nobody() -> SecretKey {
-    SecretKey { id: String::new(), secret: "0".repeat(32), env: None, session_token: None, expires_at_ms: None }
+    SecretKey {
+        id: String::new(),
+        secret: "0".repeat(32),
+        env: None,
+        session_token: None,
+        expires_at_ms: None,
+        is_read_only: true,
+    }
 }
 
 /// Equality in constant time.

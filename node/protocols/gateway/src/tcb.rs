@@ -198,7 +198,7 @@ impl Request<'_> {
         if let Some(issuer) = issuer_of(token) {
             let env = self.env(env, Some(issuer))?;
             let key_id = format!("{APPID_PREFIX}{}", self.wechat()?.check_token(&self.context(&env), token).await?);
-            let access = Access::Key { id: key_id.clone(), env: Some(env.clone()) };
+            let access = Access::Key { id: key_id.clone(), env: Some(env.clone()), is_read_only: false };
             return Ok(Identity { caller: Caller::Administrator { key_id }, env, access });
         }
         let named = Named::of(self.state, self.parts, env.map(str::to_owned));

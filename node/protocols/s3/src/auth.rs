@@ -140,6 +140,9 @@ impl Keyring {
         let key = self.find(&claim.key_id).await?;
         check_session_token(&key, claim.session_token.as_deref())?;
         check_lifetime(claim.presigned_life.as_deref())?;
+        if key.is_read_only && !claim.is_read {
+            return Err(s3_error!(AccessDenied, "the access key is read-only; use a key with full rights"));
+        }
         let context = RequestContext {
             env: key.env,
             revocable_key: (!FunctionKeys::is_id(&key.id)).then_some(key.id),
@@ -180,6 +183,8 @@ pub(super) struct Claim {
     pub(super) bucket: Option<String>,
     pub(super) owner: Option<String>,
     pub(super) creates_bucket: bool,
+    /// Whether the operation changes nothing.
+    pub(super) is_read: bool,
     pub(super) request_id: String,
 }
 

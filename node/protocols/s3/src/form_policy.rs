@@ -51,6 +51,7 @@ pub(super) async fn admit(
         bucket: Some(bucket.to_owned()),
         owner: fields.get("x-amz-expected-bucket-owner").cloned(),
         creates_bucket: false,
+        is_read: false,
         request_id: request_id.to_owned(),
     };
     let policy = PostPolicy::from_base64(policy)

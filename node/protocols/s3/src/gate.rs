@@ -110,6 +110,7 @@ impl Gate {
             bucket,
             owner: text(&headers, "x-amz-expected-bucket-owner").map(str::to_owned),
             creates_bucket: operation.name == "CreateBucket",
+            is_read: operation.is_read(),
             request_id: request_id.to_owned(),
         };
         let context = RequestContext { headers: Arc::new(headers.clone()), ..self.keyring.admit(&claim).await? };

@@ -181,6 +181,11 @@ pub(super) fn identify(
 }
 
 impl Operation {
+    /// Whether it changes nothing.
+    pub(super) fn is_read(&self) -> bool {
+        matches!(self.method, "GET" | "HEAD")
+    }
+
     /// Whether its body is an XML document.
     pub(super) fn has_xml_body(&self) -> bool {
         matches!(

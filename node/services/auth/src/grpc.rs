@@ -307,7 +307,7 @@ pub fn admit(keys: &Arc<dyn KeyDirectory>, metadata: &MetadataMap, method: &str)
         Some(key) if proven => Ok(Admitted {
             caller: Caller::Administrator { key_id: key.id.clone() },
             env: key.env.clone(),
-            access: Access::Key { id: key.id, env: key.env },
+            access: Access::Key { id: key.id, env: key.env, is_read_only: key.is_read_only },
             address: None,
         }),
         _ => Err(refused()),

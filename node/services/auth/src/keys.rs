@@ -20,29 +20,28 @@ use crate::audit::{Audit, OK};
 const ROUNDS_MAX: usize = 4;
 const DELETE_ACTION: &str = "key.delete";
 
-/// Makes a key that opens `env` (`None` = all environments), for good or for `life`; in one commit with its entry in the
-/// audit log.
+/// What a new key may do. The default is a permanent key with full rights in all environments.
+#[derive(Debug, Default)]
+pub struct NewKey {
+    /// The one environment that it opens; `None` = all.
+    pub env: Option<String>,
+    /// The lifetime of a temporary key.
+    pub life: Option<Duration>,
+    /// Whether it can only read. The caller must have checked the feature level.
+    pub is_read_only: bool,
+}
+
+/// Creates a key, in one commit with its entry in the audit log. Its secrets are stored encrypted with `master_key` if there
+/// is one.
 pub async fn create(
     store: &ClusterStore,
     audit: &Audit,
     origin: &Origin,
-    env: Option<String>,
-    life: Option<Duration>,
-    now_ms: i64,
-) -> Result<KeyRecord, Failure> {
-    create_encrypted(store, audit, origin, (env, life), now_ms, None).await
-}
-
-/// Like [`create`], and stores the secrets encrypted with `master_key` if there is one.
-pub async fn create_encrypted(
-    store: &ClusterStore,
-    audit: &Audit,
-    origin: &Origin,
-    (env, life): (Option<String>, Option<Duration>),
+    key: NewKey,
     now_ms: i64,
     master_key: Option<&MasterKey>,
 ) -> Result<KeyRecord, Failure> {
-    let record = new_record(env, life, now_ms)?;
+    let record = new_record(key, now_ms)?;
     if record.expires_at_ms.is_some() {
         let ended = bson::doc! { "expires_at_ms": { "$lte": now_ms } };
         store.remove_all(KEYS, ended).await?;
@@ -52,7 +51,8 @@ pub async fn create_encrypted(
         None => "access to all environments".to_owned(),
     };
     let temporary = record.expires_at_ms.map_or("", |_| ", temporary");
-    let act = Act::new("key.create", &record.id).with(opens + temporary);
+    let read_only = if record.is_read_only { ", read-only" } else { "" };
+    let act = Act::new("key.create", &record.id).with(opens + read_only + temporary);
     let mut changes = Changes::default();
     changes.add(KEYS, &record.id, &record.clone().encrypted(master_key))?;
     changes.tell(audit.entry(origin, &act)?);
@@ -94,7 +94,7 @@ pub async fn was_revoked(store: &ClusterStore, id: &str) -> Result<bool, Failure
     Ok(!entries.is_empty())
 }
 
-fn new_record(env: Option<String>, life: Option<Duration>, now_ms: i64) -> Result<KeyRecord, Failure> {
+fn new_record(NewKey { env, life, is_read_only }: NewKey, now_ms: i64) -> Result<KeyRecord, Failure> {
     if life.is_some_and(|life| life.is_zero() || life > TEMPORARY_KEY_LIFE_MAX) {
         let hours_max = TEMPORARY_KEY_LIFE_MAX.as_secs() / 3600;
         let message = format!("the lifetime of a temporary key must be between 1 and {hours_max} hours");
@@ -108,6 +108,7 @@ fn new_record(env: Option<String>, life: Option<Duration>, now_ms: i64) -> Resul
         created_at_ms: now_ms,
         session_token: life.map(|_| random_id() + &random_id()),
         expires_at_ms: life.map(end),
+        is_read_only,
     })
 }
 
@@ -118,13 +119,13 @@ mod tests {
     #[test]
     fn temporary_keys_have_a_token_and_an_end() {
         let hour = Duration::from_secs(3600);
-        let key = new_record(Some("demo".into()), Some(hour), 1_000).expect("allowed");
+        let key = new_record(NewKey { life: Some(hour), ..NewKey::default() }, 1_000).expect("allowed");
         assert_eq!(key.expires_at_ms, Some(3_601_000));
         assert!(key.session_token.is_some_and(|token| token.len() >= 32));
-        let permanent = new_record(None, None, 1_000).expect("allowed");
+        let permanent = new_record(NewKey::default(), 1_000).expect("allowed");
         assert_eq!((permanent.session_token, permanent.expires_at_ms), (None, None));
         for life in [Duration::ZERO, TEMPORARY_KEY_LIFE_MAX + hour] {
-            let refused = new_record(None, Some(life), 0).err().expect("refused");
+            let refused = new_record(NewKey { life: Some(life), ..NewKey::default() }, 0).err().expect("refused");
             assert_eq!(refused.code, "INVALID_PARAM");
         }
     }

@@ -265,8 +265,8 @@ impl Lease {
                 return is_same.then_some(()).ok_or_else(app_secret_revoked);
             }
             Holder::Key(id) => {
-                let SecretKey { id, env, .. } = key_in_force(&leases.keys, id).await?;
-                Access::Key { id, env }
+                let SecretKey { id, env, is_read_only, .. } = key_in_force(&leases.keys, id).await?;
+                Access::Key { id, env, is_read_only }
             }
             Holder::Operator { name, session } => {
                 let operators = leases.operators.as_ref().ok_or_else(|| {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use yunbase_auth::keys::was_revoked;
 use yunbase_auth::operators::records::{OPERATORS, OperatorRecord};
 use yunbase_base::call::{Failure, KeyDirectory as _, Retry};
-use yunbase_base::cluster::records::{KEYS, KeyRecord, REVOKED_KEYS};
+use yunbase_base::cluster::records::{KEYS, KeyRecord, READ_ONLY_KEY_LEVEL, REVOKED_KEYS};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::names::{APPSECRET, FILES_URL, OUTSIDE_CALLS, TRIGGERS};
 use yunbase_base::policy::{POLICIES, Policy, PolicyRecord};
@@ -25,6 +25,9 @@ pub(super) struct Settings {
     pub(super) cluster_id: String,
     /// Permanent keys: those of the environment, or those for all environments.
     keys: Vec<KeyRecord>,
+    /// They are not in `keys`, where release 0.6.0 would take them for keys with full rights.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    read_only_keys: Vec<KeyRecord>,
     pub(super) policy: PolicyRecord,
     aliases: Vec<String>,
     /// Those of them that led to another environment. Releases up to 0.5.0 did not record it.
@@ -73,14 +76,17 @@ impl LocalCluster {
     pub(super) async fn export_settings(&self, env: &str, origin: String) -> Result<Bytes, Failure> {
         let map = self.map.get();
         let is_own = |key: &&KeyRecord| key.env.as_deref().unwrap_or(CLUSTER) == env && key.expires_at_ms.is_none();
+        let mut keys: Vec<KeyRecord> = map.keys.values().filter(is_own).cloned().collect();
+        keys.sort_by(|a, b| a.id.cmp(&b.id));
+        let (read_only_keys, keys) = keys.into_iter().partition(|key| key.is_read_only);
         let mut settings = Settings {
             cluster_id: self.cluster_id(),
-            keys: map.keys.values().filter(is_own).cloned().collect(),
+            keys,
+            read_only_keys,
             origin,
             documents: self.export_carried(env).await?,
             ..Settings::default()
         };
-        settings.keys.sort_by(|a, b| a.id.cmp(&b.id));
         if env == CLUSTER {
             let operators = self.store().kept(OPERATORS, doc! {}).await?;
             settings.operators = operators.into_iter().map(|kept| kept.record).collect();
@@ -113,10 +119,15 @@ impl LocalCluster {
 
     /// Adds the keys that neither exist nor were revoked.
     async fn import_keys(&self, keys: Vec<KeyRecord>, changes: &mut Changes) -> Result<(), Failure> {
-        let store = self.store();
+        let (store, level) = (self.store(), self.map.lifecycle().level());
         for key in keys {
             let exists = store.kept_one::<KeyRecord>(KEYS, &key.id).await?.is_some();
             if !exists && !was_revoked(&store, &key.id).await? {
+                if key.is_read_only && level < READ_ONLY_KEY_LEVEL {
+                    return Err(invalid(format!(
+                        "the backup has read-only keys, which need feature level {READ_ONLY_KEY_LEVEL}, but the cluster is at {level}; finalize the upgrade first"
+                    )));
+                }
                 let key = key.encrypted(self.map.active_master_key());
                 changes.add(KEYS, &key.id, &key)?;
             }
@@ -146,7 +157,7 @@ impl LocalCluster {
             }
         }
         imported.store(changes)?;
-        self.import_keys(settings.keys, changes).await
+        self.import_keys([settings.keys, settings.read_only_keys].concat(), changes).await
     }
 
     /// Gives `env` the settings that `source` had. A new environment or a copy starts with its triggers paused; any other
@@ -218,7 +229,7 @@ impl LocalCluster {
         self.import_aliases(env, aliases, &outranked.unwrap_or_default(), changes).await?;
         // A key belongs to one environment, so a copy gets none. A purge ends the keys for good.
         if source == env && !was_purged {
-            self.import_keys(settings.keys, changes).await?;
+            self.import_keys([settings.keys, settings.read_only_keys].concat(), changes).await?;
         }
         Ok(())
     }

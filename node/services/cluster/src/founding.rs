@@ -100,6 +100,7 @@ pub async fn ensure_key(
         created_at_ms: now_ms,
         session_token: None,
         expires_at_ms: None,
+        is_read_only: false,
     };
     store.insert(KEYS, &record).await.map(drop)
 }

@@ -13,7 +13,7 @@ use yunbase_auth::{Auth, keys};
 use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, KeyDirectory, REASON, REASON_UNSAFE};
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::cluster::records::{CLUSTER_ENV, READ_ONLY_KEY_LEVEL};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::Preset;
@@ -213,7 +213,13 @@ impl Cluster for ClusterService {
 
     async fn create_key(&self, request: Request<CreateKeyRequest>) -> Result<Response<CreateKeyResponse>, Status> {
         let origin = self.authenticator.authorize_on_cluster(&request, "Cluster/CreateKey", Action::KeyChange).await?;
-        let CreateKeyRequest { env, temporary_hours } = request.into_inner();
+        let CreateKeyRequest { env, temporary_hours, read_only } = request.into_inner();
+        let level = self.map.lifecycle().level();
+        if read_only && level < READ_ONLY_KEY_LEVEL {
+            return Err(Status::failed_precondition(format!(
+                "a read-only key needs feature level {READ_ONLY_KEY_LEVEL}, but the cluster is at {level}; finalize the upgrade first"
+            )));
+        }
         let env = Some(env).filter(|env| !env.is_empty());
         if let Some(env) = &env
             && !self.keys.has_env(env)
@@ -221,11 +227,11 @@ impl Cluster for ClusterService {
             return Err(Status::not_found(format!("environment `{env}` does not exist")));
         }
         let life = (temporary_hours > 0).then(|| Duration::from_secs(u64::from(temporary_hours) * 3600));
-        let key = keys::create_encrypted(
+        let key = keys::create(
             &self.store,
             self.audit(),
             &origin,
-            (env, life),
+            keys::NewKey { env, life, is_read_only: read_only },
             (self.now_ms)(),
             self.map.active_master_key(),
         )
@@ -236,6 +242,7 @@ impl Cluster for ClusterService {
             secret_key: key.secret,
             session_token: key.session_token.unwrap_or_default(),
             expires_at_ms: key.expires_at_ms.unwrap_or_default(),
+            read_only: key.is_read_only,
         }))
     }
 
@@ -256,6 +263,7 @@ impl Cluster for ClusterService {
                 secret_id: key.id.clone(),
                 env: key.env.clone().unwrap_or_default(),
                 expires_at_ms: key.expires_at_ms.unwrap_or_default(),
+                read_only: key.is_read_only,
             })
             .collect();
         keys.sort_by(|a, b| a.secret_id.cmp(&b.secret_id));

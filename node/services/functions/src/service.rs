@@ -60,7 +60,7 @@ pub struct FunctionService {
 /// Whether the caller may read the values that functions receive, such as their variables.
 fn reads_data(call: &Call) -> bool {
     let place = Place::Environment(&call.scope.env);
-    call.admitted.access.allows(Action::DataRead, place)
+    call.admitted.access.allows(Action::FunctionRead, place)
 }
 
 impl FunctionService {
@@ -261,7 +261,7 @@ impl Functions for FunctionService {
     ) -> Result<Response<proto::FunctionSourceResponse>, Status> {
         let args = request.get_ref();
         // Code can be as sensitive as documents, and may contain hard-coded keys.
-        let call = self.authenticator.begin(&request, "Functions/Source", Action::DataRead, &args.env).await?;
+        let call = self.authenticator.begin(&request, "Functions/Source", Action::FunctionRead, &args.env).await?;
         let number = i64::try_from(args.number).unwrap_or(i64::MAX);
         let scope = &call.scope;
         let read = self.deployer.source(scope, &args.name, number).await;
@@ -377,7 +377,7 @@ impl Functions for FunctionService {
 
     async fn logs(&self, request: Request<proto::FunctionLogsRequest>) -> Result<Response<Self::LogsStream>, Status> {
         let env = &request.get_ref().env;
-        let call = self.authenticator.begin(&request, "Functions/Logs", Action::DataRead, env).await?;
+        let call = self.authenticator.begin(&request, "Functions/Logs", Action::FunctionRead, env).await?;
         let args = request.into_inner();
         let follows = args.follow;
         let (query, limit) = log_query(args, 0);
@@ -400,7 +400,7 @@ impl Functions for FunctionService {
                 let (mut standing, mut cursor) = state?;
                 loop {
                     tokio::time::sleep(FOLLOW_PAUSE).await;
-                    let still = authenticator.still(&mut standing, Action::DataRead, &scope.env);
+                    let still = authenticator.still(&mut standing, Action::FunctionRead, &scope.env);
                     if let Err(failure) = still.await {
                         let refused = Err(status_of(failure, &scope.request_id));
                         return Some((stream::iter(vec![refused]), None));

@@ -165,8 +165,8 @@ impl Archive {
             let cluster = Retrying(cluster);
             repository.check().await?;
             let mut chains = Inventory::read(repository, env).await?.chains;
-            let origin = cluster.history(env, &[]).await?.origin;
-            chains.retain(|chain| chain.head.origin == origin);
+            let live = cluster.history(env, &[]).await?;
+            chains.retain(|chain| chain.head.origin == live.origin);
             let branch = timeline::present_branch(&cluster, &chains).await?;
             chains.retain(|chain| chain.lineage.branch == branch && chain.is_scheduled(set_at_ms));
             let Some(chain) = chains.pop() else {
@@ -184,7 +184,7 @@ impl Archive {
             }
             archive.chain.lineage.taken_by = TakenBy::Schedule;
             archive.unmerged.is_inherited = true;
-            repository.raise_format().await?;
+            repository.raise_format(live.level).await?;
             archive.anchor().await?;
             archive.backlog.load(&archive.chain).await?;
             archive.upload_backlog();
@@ -249,7 +249,7 @@ impl Archive {
     async fn read_earlier(&mut self, lock: &Lock, others: &[Chain]) -> Result<Earlier> {
         let live = self.copier.cluster.history(&self.chain.env, &[]).await?;
         let previous = others.iter().rfind(|one| one.head.origin == live.origin);
-        self.chain.repository.raise_format().await?;
+        self.chain.repository.raise_format(live.level).await?;
         let listing = Listing::read(&self.chain.repository, &self.chain.env, lock).await?;
         Earlier::read(&self.copier.cluster, listing, previous).await
     }
@@ -460,6 +460,9 @@ impl Archive {
         head.until_ms = head.until_ms.max(until_ms.min(read.began_ms));
 
         if let Some(settings) = self.chain.new_settings(&read.settings) {
+            // The upgrade may have been finalized while this backup was running.
+            let level = self.copier.cluster.history(&self.chain.env, &[]).await?.level;
+            self.chain.repository.raise_format(level).await?;
             let id = self.copier.object("settings", settings).await?;
             head.settings.push((read.began_ms, id));
         }

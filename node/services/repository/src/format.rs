@@ -12,14 +12,20 @@
 //! | `locks/NAME` | empty |
 //!
 //! In format 1, segments have no `-WRITER`. Release 0.2.0 neither writes nor reads the second part of a base or a head.
-//! Layouts, patches and merged segments are new in format 3.
+//! Layouts, patches and merged segments are new in format 3, and read-only keys in format 6.
 
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use yunbase_docdb_core::Position;
 
 /// The newest format.
-pub(crate) const VERSION: u32 = 5;
+pub(crate) const VERSION: u32 = 6;
+
+/// The format in which a cluster at feature level `level` is backed up. Until an upgrade is finalized, the previous release
+/// must be able to read it.
+pub(crate) fn version_at(level: u32) -> u32 {
+    if level < yunbase_base::cluster::records::READ_ONLY_KEY_LEVEL { 5 } else { VERSION }
+}
 
 /// The name of an object.
 pub(crate) type Id = [u8; 32];

@@ -136,7 +136,7 @@ impl UpstreamsRpc for Rpc {
 
     async fn list_services(&self, request: Request<proto::ListServicesRequest>) -> Reply<proto::ListServicesResponse> {
         let env = &request.get_ref().env;
-        let call = self.authenticator.begin(&request, "Upstreams/ListServices", Action::DataRead, env).await?;
+        let call = self.authenticator.begin(&request, "Upstreams/ListServices", Action::FunctionRead, env).await?;
         let services = self.list::<Service>(&call.scope, SERVICES).await;
         call.reply(
             services.map(|services| proto::ListServicesResponse {
@@ -170,7 +170,7 @@ impl UpstreamsRpc for Rpc {
         request: Request<proto::ListAiProvidersRequest>,
     ) -> Reply<proto::ListAiProvidersResponse> {
         let env = &request.get_ref().env;
-        let call = self.authenticator.begin(&request, "Upstreams/ListAiProviders", Action::DataRead, env).await?;
+        let call = self.authenticator.begin(&request, "Upstreams/ListAiProviders", Action::FunctionRead, env).await?;
         let providers = self.list::<Provider>(&call.scope, PROVIDERS).await;
         call.reply(providers.map(|providers| proto::ListAiProvidersResponse {
             providers: providers.into_iter().map(Into::into).collect(),

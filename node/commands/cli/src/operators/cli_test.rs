@@ -42,7 +42,7 @@ impl Stage {
         operators.newcomer(&bed, "root", vec![grant(Role::Owner, None)]).await;
         operators.newcomer(&bed, "eve", vec![grant(Role::Viewer, Some(ENV))]).await;
         let store = ClusterStore::new(bed.clone(), Duration::from_secs(5));
-        let key = keys::create(&store, operators.audit(), &origin(), None, None, 0).await.unwrap();
+        let key = keys::create(&store, operators.audit(), &origin(), keys::NewKey::default(), 0, None).await.unwrap();
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let door = Authenticator::new(Arc::new(bed.map()), operators.clone());

@@ -202,10 +202,11 @@ impl WhoAmICommand {
 
 /// Asks the cluster who the caller is.
 pub(super) async fn whoami(connection: &mut Connection) -> Result<Printed, CliError> {
-    let WhoAmIResponse { operator, secret_id, roles, env, session } = connection.who_am_i(WhoAmIRequest {}).await?;
+    let WhoAmIResponse { operator, secret_id, roles, env, session, read_only } =
+        connection.who_am_i(WhoAmIRequest {}).await?;
     Ok(Printed::Value(if operator.is_empty() {
         let env = Some(env).filter(|env| !env.is_empty());
-        json!({ "secret_id": secret_id, "environment": env })
+        json!({ "secret_id": secret_id, "environment": env, "read_only": read_only })
     } else {
         json!({ "operator": operator, "roles": shown_roles(&roles), "session": session })
     }))

@@ -419,6 +419,7 @@ impl KeyDirectory for SharedMap {
             env: key.env.clone(),
             session_token: key.session_token.clone(),
             expires_at_ms: key.expires_at_ms,
+            is_read_only: key.is_read_only,
         })
     }
 

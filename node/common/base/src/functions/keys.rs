@@ -329,6 +329,7 @@ impl FunctionKeys {
             env: Some(right.env.clone()),
             session_token: None,
             expires_at_ms: Some(right.until_ms),
+            is_read_only: false,
         })
     }
 }

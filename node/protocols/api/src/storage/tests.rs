@@ -35,6 +35,7 @@ async fn serve(bed: &Fixture) -> String {
             created_at_ms: 0,
             session_token: None,
             expires_at_ms: None,
+            is_read_only: false,
         };
         (id.to_owned(), record)
     };

@@ -102,7 +102,7 @@ fn assert_refused(sample: &Sample, why: &str) -> String {
 #[test]
 fn the_tc3_vector_holds() {
     let proven = tc3().authenticate().unwrap();
-    assert_eq!(proven, Proven { key_id: "AKIDEXAMPLE".into(), env: None });
+    assert_eq!(proven, Proven { key_id: "AKIDEXAMPLE".into(), env: None, is_read_only: false });
     // The older signer lists empty members too.
     assert!(tc3().in_header("authorization", "querytype", "querytype;wxcloudapitoken").authenticate().is_ok());
 }
@@ -184,7 +184,7 @@ fn without_credentials() -> Sample {
 #[test]
 fn api_keys_are_id_and_secret() {
     let proven = tc3().header("authorization", "Bearer AKIDLIMITED.SKLIMITED").authenticate().unwrap();
-    assert_eq!(proven, Proven { key_id: "AKIDLIMITED".into(), env: Some("env-2".into()) });
+    assert_eq!(proven, Proven { key_id: "AKIDLIMITED".into(), env: Some("env-2".into()), is_read_only: false });
 }
 
 #[test]

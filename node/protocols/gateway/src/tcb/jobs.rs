@@ -166,6 +166,8 @@ impl Call<'_> {
     }
 
     async fn start(&self, collection: String, work: Work) -> Result<Value, Refusal> {
+        // An export writes too: its file, and the record of the job.
+        self.gate.permit(roles::Action::DataWrite, &self.context.env, self.context.request_id).await?;
         // A wrong collection fails the request and not the job.
         self.context.run(Op::ListIndexes { collection: collection.clone() }).await?;
         let permit = RUNNING.try_acquire().map_err(|_| {

@@ -30,6 +30,7 @@ impl KeyDirectory for Directory {
             env: env.map(str::to_owned),
             session_token: session_token.map(str::to_owned),
             expires_at_ms,
+            is_read_only: false,
         })
     }
 
@@ -50,6 +51,7 @@ fn claim(key: &str, bucket: Option<&str>) -> Claim {
         bucket: bucket.map(str::to_owned),
         owner: None,
         creates_bucket: false,
+        is_read: false,
         request_id: "r".to_owned(),
     }
 }

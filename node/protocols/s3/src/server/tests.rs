@@ -42,6 +42,7 @@ impl KeyDirectory for OneKey {
             env: None,
             session_token: None,
             expires_at_ms: None,
+            is_read_only: false,
         })
     }
 

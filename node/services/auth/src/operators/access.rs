@@ -22,12 +22,14 @@ pub struct Operator {
 /// What its credentials make of a caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Access {
-    /// Holds a secret key: may do everything where that opens.
+    /// Holds a secret key: may do everything where that opens, unless it is read-only.
     Key {
         /// The public half.
         id: String,
         /// The one environment that it opens; `None` = all, and the cluster.
         env: Option<String>,
+        /// Whether it is limited to [`Action::is_for_read_only_key`].
+        is_read_only: bool,
     },
     /// Is an operator: its roles decide.
     Operator(Arc<Operator>),
@@ -39,6 +41,10 @@ impl Access {
     /// Whether the caller may do `action` at `place`. The only place where that is decided.
     pub fn check(&self, action: Action, place: Place<'_>) -> Result<(), Failure> {
         match (self, place) {
+            (Self::Key { is_read_only: true, .. }, _) if !action.is_for_read_only_key() => Err(denied(format!(
+                "this key is read-only and may not perform `{}`; use a key with full rights",
+                action.name()
+            ))),
             (Self::Key { env: None, .. }, _) => Ok(()),
             (Self::User, _) => Err(denied(format!(
                 "`{}` requires a secret key or an operator and is not available to end users",

@@ -1,5 +1,5 @@
-//! Checks every operation on an environment that arrives through an endpoint: enforces operator roles and writes audit
-//! entries. Requests from keys and end users pass through unchanged.
+//! Checks every operation on an environment that arrives through an endpoint: enforces operator roles and read-only keys,
+//! and writes audit entries. Requests from other keys and from end users pass through unchanged.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -63,7 +63,9 @@ impl Gate {
     fn check(&self, action: Action, env: &str) -> Result<(), Failure> {
         // For a key, the endpoint has already checked access by the environment's name.
         match &self.access {
-            Access::Operator(_) => self.access.check(action, Place::Environment(env)),
+            Access::Operator(_) | Access::Key { is_read_only: true, .. } => {
+                self.access.check(action, Place::Environment(env))
+            }
             Access::Key { .. } | Access::User => Ok(()),
         }
     }

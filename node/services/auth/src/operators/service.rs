@@ -272,7 +272,8 @@ impl OperatorsRpc for OperatorsService {
                 session: operator.session.clone(),
                 ..proto::WhoAmIResponse::default()
             },
-            Access::Key { id, env } => proto::WhoAmIResponse {
+            Access::Key { id, env, is_read_only } => proto::WhoAmIResponse {
+                read_only: is_read_only,
                 secret_id: id,
                 env: env.unwrap_or_default(),
                 ..proto::WhoAmIResponse::default()

@@ -24,7 +24,7 @@ impl dead_letters_server::DeadLetters for DeadLetterService {
         request: Request<ListDeadLettersRequest>,
     ) -> Result<Response<ListDeadLettersResponse>, Status> {
         let (args, method) = (request.get_ref(), "DeadLetters/ListDeadLetters");
-        let begun = self.authenticator.begin(&request, method, Action::DataRead, &args.env);
+        let begun = self.authenticator.begin(&request, method, Action::FunctionRead, &args.env);
         let (call, limit) = (begun.await?, args.limit as usize);
         let listed = self.letters.list(&call.scope, &args.function, &args.after, limit);
         call.reply(listed.await)

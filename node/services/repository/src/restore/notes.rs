@@ -68,6 +68,8 @@ pub(super) struct Settings {
     #[serde(default)]
     keys: Vec<Document>,
     #[serde(default)]
+    read_only_keys: Vec<Document>,
+    #[serde(default)]
     pub(super) operators: Vec<Document>,
     #[serde(default)]
     pub(super) aliases: Vec<String>,
@@ -82,7 +84,7 @@ impl Settings {
 
     /// Its documents of the cluster that a restore can add, as `COLLECTION/NAME`. A copy gets only some of them.
     fn records(&self, env: &str, is_copy: bool) -> BTreeSet<String> {
-        let own = [("keys", &self.keys), ("operators", &self.operators)];
+        let own = [("keys", &self.keys), ("keys", &self.read_only_keys), ("operators", &self.operators)];
         let carried = self.documents.iter().map(|(name, all)| (name.as_str(), all));
         let is_added = |row: &State| {
             row.restore != state::Restore::Merge && row.name != CLUSTER_AUDIT && !(is_copy && row.copy == Copied::Drop)

@@ -183,7 +183,7 @@ fn keep_common(list: Option<&mut Bson>, later: Option<&Bson>) {
 /// `settings` without the keys, operators and links that `later` lacks, and with its revoked keys.
 fn revoked_settings(settings: &[u8], later: &[u8]) -> Option<Bytes> {
     let (mut settings, later) = (parsed(settings)?, parsed(later)?);
-    for list in ["keys", "operators"] {
+    for list in ["keys", "read_only_keys", "operators"] {
         keep_common(settings.get_mut(list), later.get(list));
     }
     if let (Ok(carried), Ok(later)) = (settings.get_document_mut("documents"), later.get_document("documents")) {

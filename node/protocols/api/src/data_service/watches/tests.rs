@@ -29,6 +29,7 @@ impl KeyDirectory for Keys {
             env: None,
             session_token: None,
             expires_at_ms: None,
+            is_read_only: false,
         })
     }
 

@@ -32,6 +32,7 @@ fn map(bed: &Fixture) -> SharedMap {
         created_at_ms: 0,
         session_token: None,
         expires_at_ms: None,
+        is_read_only: false,
     };
     let node = |id: i64| NodeRecord {
         id,
