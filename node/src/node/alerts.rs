@@ -15,7 +15,6 @@ use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_consensus::GroupId;
 use yunbase_files::status::StatusBoard;
-use yunbase_functions::NodeFunctions;
 use yunbase_functions::record::FUNCTIONS;
 use yunbase_https::Https;
 use yunbase_router::Router;
@@ -110,12 +109,6 @@ pub(super) fn start(node: &Replication, services: &Services) {
         }
     });
 
-    let (map, functions) = (node.map.clone(), services.functions.clone());
-    alerts.probe("probe-timers", &[Kind::TimerAhead], move || {
-        let environments = map.get().environments.keys().cloned().collect();
-        observe_timers(functions.clone(), environments)
-    });
-
     let map = node.map.clone();
     alerts.probe("probe-callers", &[Kind::CallersUnconfirmed], move || ready(observe_callers(&map)));
 
@@ -127,24 +120,6 @@ pub(super) fn start(node: &Replication, services: &Services) {
             observe_payments(all.map(|(env, status)| (env, status.ok())))
         }
     });
-}
-
-async fn observe_timers(functions: NodeFunctions, environments: Vec<String>) -> Observation {
-    let mut found = Observation::default();
-    for env in environments {
-        let request_id = "alerts".to_owned();
-        let scope = Scope { env, request_id };
-        let timers = functions.timers_ahead(&scope).await;
-        found.is_partial |= timers.is_err();
-        let mut timers = timers.unwrap_or_default();
-        timers.sort_by(|one, other| one.function.cmp(&other.function));
-        timers.dedup_by(|one, other| one.function == other.function);
-        found.present.extend(timers.iter().map(|ahead| {
-            let condition = Condition::of_env(Kind::TimerAhead, &scope.env, ahead.due_ms);
-            condition.about(&ahead.function).with_detail(&ahead.timer)
-        }));
-    }
-    found
 }
 
 fn observe_callers(map: &SharedMap) -> Observation {

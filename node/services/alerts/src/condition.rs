@@ -58,8 +58,6 @@ pub enum Kind {
     TriggerBehind,
     /// The subject is the collection, and the detail lists its failed indexes.
     IndexFailed,
-    /// The value is the time of the next run, and the detail is the name of the timer.
-    TimerAhead,
     /// An environment in use has timers, and the policy has `timers` off.
     TimersOff,
     /// The node refuses requests for lack of capacity.

@@ -171,12 +171,6 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
             format!("The timers of environment {env} do not run"),
             "The environment is in use, but its policy has `timers` off, as after a first `migrate`. Once the old environment's timers are removed, set `timers` to true in `policy` of yunbase.json, and deploy.".into(),
         ),
-        Kind::TimerAhead => (
-            format!("A timer of function {subject} of environment {env} has stopped"),
-            format!(
-                "The clock was ahead, so timer {detail} does not run before {time}. Check the clock, then deploy the function again."
-            ),
-        ),
         Kind::Other => Default::default(),
     }
 }
@@ -301,10 +295,6 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
         Kind::TimersOff => (
             format!("环境 {env} 的定时触发器没有运行"),
             "该环境已在使用，但策略 `timers` 处于关闭状态，首次 `migrate` 之后即是如此。删除旧环境的定时触发器后，请在 yunbase.json 的 `policy` 中把 `timers` 设为 true，然后部署。".into(),
-        ),
-        Kind::TimerAhead => (
-            format!("环境 {env} 的云函数 {subject} 的定时触发器已停止"),
-            format!("时钟曾经超前，定时触发器 {detail} 在 {time} 之前不会运行。请检查时钟，然后重新部署该云函数。"),
         ),
         Kind::Other => Default::default(),
     }

@@ -69,7 +69,6 @@ pub use runs::CutOffCall;
 pub use service::{FunctionService, grpc_routes};
 pub use sharing::Alone;
 pub use start::{FunctionDependencies, NodeFunctions};
-pub use timers::TimerAhead;
 pub use triggers::Triggers;
 pub use yunbase_workers::host::CHECK_PREFIX as HOST_CHECK_PREFIX;
 pub use yunbase_workers::runner::Holder;

@@ -31,10 +31,9 @@ use crate::config::refused;
 use crate::deploy::{Deployer, Live};
 use crate::logs::{LogCursor, LogQuery};
 use crate::record::LogRecord;
-use crate::timers::{self, TimerAhead};
 use platform::LocalPlatform;
 pub use routes::grpc_routes;
-use wire::{show_timers_ahead, shown_call, shown_version, status_of};
+use wire::{shown_call, shown_version, status_of};
 
 /// Largest message: an event, a result or a zipped function, plus overhead.
 const MESSAGE_BYTES_MAX: usize = 16 << 20;
@@ -90,16 +89,8 @@ impl FunctionService {
         call.finish(act, outcome).await
     }
 
-    async fn timers_ahead(&self, scope: &Scope, now_ms: i64) -> Result<Vec<TimerAhead>, Status> {
-        let found = timers::ahead(&self.calls.parts().registry, scope, now_ms).await;
-        found.map_err(|failure| status_of(failure, &scope.request_id))
-    }
-
     fn shown(&self, live: Live, reads_data: bool) -> proto::FunctionInfo {
-        Self::shown_at(live, reads_data, self.calls.parts().clock.now_unix_ms())
-    }
-
-    fn shown_at(live: Live, reads_data: bool, now_ms: i64) -> proto::FunctionInfo {
+        let now_ms = self.calls.parts().clock.now_unix_ms();
         let Live { function, version } = live;
         proto::FunctionInfo {
             name: function.name,
@@ -215,13 +206,7 @@ impl Functions for FunctionService {
         let call = self.authenticator.begin(&request, "Functions/List", Action::SchemaView, env).await?;
         let lives = self.deployer.list(&call.scope).await;
         let lives = lives.map_err(|failure| call.status(failure))?;
-        let now_ms = self.calls.parts().clock.now_unix_ms();
-        let ahead = self.timers_ahead(&call.scope, now_ms).await?;
-        let shown = lives.into_iter().map(|live| {
-            let mut function = Self::shown_at(live, reads_data(&call), now_ms);
-            show_timers_ahead(&mut function, &ahead);
-            function
-        });
+        let shown = lives.into_iter().map(|live| self.shown(live, reads_data(&call)));
         let mut response = Response::new(proto::ListFunctionsResponse { functions: shown.collect() });
         let node = self.calls.parts().engine.node_binary();
         if let Ok(platform) = self.platform.with(node).await.to_string().parse() {
@@ -247,10 +232,7 @@ impl Functions for FunctionService {
         let described = described.await;
         let (live, versions) = described.map_err(|failure| call.status(failure))?;
         let now_ms = self.calls.parts().clock.now_unix_ms();
-        let ahead = self.timers_ahead(&call.scope, now_ms).await?;
-        let mut function = Self::shown_at(live, reads_data(&call), now_ms);
-        show_timers_ahead(&mut function, &ahead);
-        // These keep the times of the schedule. `deploy` finds a timer that is ahead by the difference.
+        let function = self.shown(live, reads_data(&call));
         let versions = versions.into_iter().map(|version| shown_version(version, now_ms));
         Ok(Response::new(proto::DescribeFunctionResponse { function: Some(function), versions: versions.collect() }))
     }

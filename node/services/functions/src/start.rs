@@ -53,7 +53,7 @@ use crate::registry::Registry;
 use crate::runs::{CutOffCall, Runs};
 use crate::secrets::Secrets;
 use crate::sharing::{Alone, Sharing};
-use crate::{FunctionService, PeerFunctions, TimerAhead, changes, retention, store, timers};
+use crate::{FunctionService, PeerFunctions, changes, retention, store, timers};
 
 /// The components that [`NodeFunctions`] is built from.
 pub struct FunctionDependencies {
@@ -362,12 +362,6 @@ impl NodeFunctions {
     /// The functions whose answered calls keep further calls out.
     pub fn held(&self) -> &crate::Held {
         self.calls.parts().sharing.held()
-    }
-
-    /// The timers of an environment that a wrong clock has moved into the future.
-    pub async fn timers_ahead(&self, scope: &Scope) -> Result<Vec<TimerAhead>, Failure> {
-        let now_ms = self.background.clock.now_unix_ms();
-        timers::ahead(&self.calls.parts().registry, scope, now_ms).await
     }
 
     /// The calls of an environment that were cut off after an effect in the last day, newest first.

@@ -12,72 +12,33 @@
 //! * After a pause, an outage or a restore, timers first wait for payments and database triggers; see `catch_up`.
 //! * A failed run counts as a run. If the function could not be run because no leader or worker was available, it is
 //!   retried.
-//! * The current time is that of the majority of nodes. Setting clocks back delays a timer and never repeats a run.
-//!   Setting them forward takes effect after half a minute. If that is undone later, a deployment resets the timer.
+//! * The current time is that of the majority of nodes. Setting clocks forward takes effect after half a minute. After they
+//!   are set back by more than a minute, the leader resets the timers, and no time whose outcome is stored runs again.
 //!
 //! | module | purpose |
 //! |---|---|
 //! | `schedule` | computes due times |
 //! | `turn` | processes one due time, from claiming it to advancing to the next |
+//! | `reset` | resets the timers that are ahead of the clock |
 //! | `environment` | runs the due timers of an environment |
 
 mod dialect;
 mod environment;
+mod reset;
 mod schedule;
 mod turn;
 
 use std::sync::Arc;
 
-use bson::{DateTime, rawdoc};
+use bson::DateTime;
 use tokio::sync::watch;
 
 pub(super) use self::schedule::DEFAULT_ZONE;
-use yunbase_base::call::Failure;
-use yunbase_base::functions::limits::{LATE, LOOK_PAUSE, TIMER_MESSAGE_BYTES_MAX};
-use yunbase_base::system_store::{self, Scope};
-use yunbase_docdb_core::op::FindOp;
+use yunbase_base::functions::limits::{LOOK_PAUSE, TIMER_MESSAGE_BYTES_MAX};
 
 use self::schedule::Schedule;
 use crate::background::{Background, Tasks, check_name};
-use crate::record::{TIMERS, Timer, TimerRecord};
-use crate::registry::Registry;
-
-/// Differences between clocks up to this size do not make a timer count as ahead.
-const AHEAD_MIN_MS: i64 = LATE.as_millis() as i64;
-
-/// A timer that skips scheduled times, because it last ran while the clock was ahead.
-#[derive(Debug)]
-pub struct TimerAhead {
-    /// Its function.
-    pub function: String,
-    /// Its name.
-    pub timer: String,
-    /// When it runs next, in milliseconds since 1970.
-    pub due_ms: i64,
-}
-
-fn is_ahead(record: &TimerRecord, now_ms: i64) -> bool {
-    let expected = next(&record.timer, now_ms.saturating_add(AHEAD_MIN_MS), 1);
-    expected.first().is_some_and(|expected| *expected < record.due.timestamp_millis())
-}
-
-/// The timers of an environment that are ahead at `now_ms`.
-pub(crate) async fn ahead(registry: &Registry, scope: &Scope, now_ms: i64) -> Result<Vec<TimerAhead>, Failure> {
-    let soon = DateTime::from_millis(now_ms.saturating_add(AHEAD_MIN_MS));
-    let find = FindOp { filter: rawdoc! { "due": { "$gt": soon } }, ..FindOp::default() };
-    let mut found = Vec::new();
-    for document in registry.documents(scope, TIMERS, find).await? {
-        let record: TimerRecord = system_store::record(&document)?;
-        if is_ahead(&record, now_ms) {
-            found.push(TimerAhead {
-                function: record.function,
-                timer: record.timer.name,
-                due_ms: record.due.timestamp_millis(),
-            });
-        }
-    }
-    Ok(found)
-}
+use crate::record::{Timer, TimerRecord};
 
 /// Validates a timer.
 pub(crate) fn check(timer: &Timer) -> Result<(), String> {
@@ -104,9 +65,9 @@ pub(crate) fn has_same_times(one: &Timer, other: &Timer) -> bool {
 }
 
 /// The record that a deployment writes for a timer; `None` if it never runs again. A timer with an unchanged schedule
-/// continues from `before`, unless that is ahead.
+/// continues from `before`.
 pub(crate) fn record(function: &str, timer: &Timer, before: Option<&TimerRecord>, now_ms: i64) -> Option<TimerRecord> {
-    let before = before.filter(|before| has_same_times(&before.timer, timer) && !is_ahead(before, now_ms));
+    let before = before.filter(|before| has_same_times(&before.timer, timer));
     Some(TimerRecord {
         id: format!("{function}/{}", timer.name),
         function: function.to_owned(),

@@ -197,18 +197,7 @@ impl Rollout<'_> {
             note_undeclared_optional(&name, &settings.variables, &live.variables);
         }
         let digest = &package.summary.digest;
-        let mut change = Change::between(digest, &settings.config, &settings.variables, live);
-        if change == Change::None && !settings.config.timers.is_empty() {
-            let detail = self.client.functions().describe(&name).await?;
-            let live = detail.function.and_then(|function| function.version);
-            // Only the times of a timer that is ahead differ from those in the list of versions. A deploy resets it.
-            let is_ahead = |listed: &FunctionVersion| {
-                live.as_ref().is_some_and(|live| live.number == listed.number && live.config != listed.config)
-            };
-            if detail.versions.iter().any(is_ahead) {
-                change = Change::Settings;
-            }
-        }
+        let change = Change::between(digest, &settings.config, &settings.variables, live);
         self.steps.push(Step { name: name.clone(), change });
         if change == Change::None {
             return Ok(());

@@ -9,7 +9,6 @@ use yunbase_base::policy::{INVOKE_PREFIX, Policy, names};
 use yunbase_base::system_store::Scope;
 use yunbase_cluster::node_report::Issue;
 use yunbase_docdb_core::op::FindOp;
-use yunbase_functions::TimerAhead;
 
 use super::DoctorService;
 
@@ -53,8 +52,6 @@ async fn issues(doctor: &DoctorService, scope: &Scope, policy: &Policy) -> Resul
     issues.extend(
         policy.unconfirmed().iter().filter_map(|name| Some(of_converted_list(env, name, policy.callers(name)?))),
     );
-    let timers = doctor.functions.timers_ahead(scope).await?;
-    issues.extend(timers.iter().map(of_timer));
     let late = doctor.functions.with_late_timers(scope).await?;
     issues.extend(late.into_iter().map(of_late_timer));
     Ok(issues)
@@ -146,14 +143,4 @@ fn of_late_timer(name: String) -> Issue {
     let fix =
         "await that work or clear its timer, and deploy again; the function's log has a warning in each affected call";
     Issue::new("late_timer", problem, fix).about(name)
-}
-
-fn of_timer(ahead: &TimerAhead) -> Issue {
-    let (name, timer) = (&ahead.function, &ahead.timer);
-    let due = bson::DateTime::from_millis(ahead.due_ms);
-    let due = due.try_to_rfc3339_string().unwrap_or_default();
-    let problem =
-        format!("timer `{timer}` of function `{name}` does not run before {due}, because the clock was ahead");
-    let fix = "check the clock, then deploy the function again";
-    Issue::new("timer_ahead", problem, fix).about(name)
 }

@@ -13,8 +13,8 @@ use yunbase_workers::package::{Edits, SourceFiles};
 use crate::config::{check_name, config_of, refused};
 use crate::deploy::{Code, Deployment, SourceDeployment, Warnings};
 use crate::packages::NewCode;
-use crate::record::{LogRecord, Missed, Timer, VersionConfig, VersionRecord};
-use crate::timers::{self, TimerAhead};
+use crate::record::{LogRecord, Missed, VersionConfig, VersionRecord};
+use crate::timers;
 
 /// Next times of a timer that are shown.
 const NEXT_TIMES: usize = 3;
@@ -131,24 +131,6 @@ pub(super) fn shown_version(version: VersionRecord, now_ms: i64) -> proto::Funct
         config: Some(shown_config(version.config, now_ms)),
         created_at_ms: version.created_at_ms,
         created_by: version.created_by,
-    }
-}
-
-/// Replaces the times of the schedule with those at which timers that are ahead will really run.
-pub(super) fn show_timers_ahead(function: &mut proto::FunctionInfo, ahead: &[TimerAhead]) {
-    let config = function.version.as_mut().and_then(|version| version.config.as_mut());
-    for shown in config.into_iter().flat_map(|config| &mut config.timers) {
-        let is_this = |one: &&TimerAhead| one.function == function.name && one.timer == shown.name;
-        if let Some(ahead) = ahead.iter().find(is_this) {
-            let schedule = Timer {
-                name: shown.name.clone(),
-                cron: shown.cron.clone(),
-                time_zone: shown.time_zone.clone(),
-                missed: Missed::default(),
-                message: String::new(),
-            };
-            shown.next_ms = timers::next(&schedule, ahead.due_ms - 1, NEXT_TIMES);
-        }
     }
 }
 

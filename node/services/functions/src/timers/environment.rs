@@ -14,6 +14,7 @@ use yunbase_base::leadership::Led;
 use yunbase_base::system_store::record;
 use yunbase_docdb_core::op::FindOp;
 
+use super::reset::Resetter;
 use super::turn;
 use crate::background::Background;
 use crate::catch_up::CatchUp;
@@ -28,16 +29,22 @@ pub(super) async fn follow(background: Arc<Background>, led: Led) {
     let mut next_due: Option<i64> = None;
     let mut needs_reload = true;
     let mut catch_up = CatchUp::begin(&background, &led);
+    let mut resetter = Resetter::default();
     loop {
         let leads = background.lead.still_leads(&led);
         if !leads && turns.is_empty() {
             return;
         }
-        if !leads {
+        if leads {
+            resetter.check(&background, &led.env, &running).await;
+        } else {
             catch_up = catch_up.again();
         }
         let now_ms = background.clock.now_unix_ms();
         needs_reload |= news.has_changed().unwrap_or(false) || next_due.is_some_and(|due| due <= now_ms);
+        if needs_reload {
+            resetter.note_change();
+        }
         if needs_reload && leads && running.len() < TIMERS_AT_ONCE {
             // Later writes set the changed flag again.
             news.mark_unchanged();

@@ -163,7 +163,7 @@ async fn thousands_of_timers_cost_nothing_while_none_is_due() {
     bed.finish_builds();
     let node = node(&bed, &functions);
     node.lead(true);
-    sleep(Duration::from_secs(5)).await;
+    sleep(Duration::from_secs(15)).await;
     let before = bed.calls.load(Ordering::Relaxed);
     sleep(Duration::from_secs(86_400)).await;
     assert_eq!(bed.calls.load(Ordering::Relaxed), before);
@@ -210,13 +210,47 @@ fn a_timer_that_can_never_run_is_refused() {
     }
 }
 
-#[test]
-fn a_deployment_resets_only_a_timer_that_is_ahead() {
-    let timer = timer("t", "*/5 * * * * * *", Missed::Once);
-    let due_after = |ahead_ms: i64| {
-        let before = record("f", &timer, None, START_MS + ahead_ms);
-        let after = record("f", &timer, before.as_ref(), START_MS).unwrap();
-        after.due.timestamp_millis() - START_MS
-    };
-    assert_eq!([-60_000, 30_000, 8 * 3_600_000].map(due_after), [-55_000, 35_000, 5000]);
+#[tokio::test(start_paused = true)]
+async fn timers_are_reset_within_half_a_minute_after_the_clock_is_corrected() {
+    const MONTH_MS: i64 = 30 * 86_400_000;
+    for restarts in [false, true] {
+        let bed = Fixture::new();
+        let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::ZERO));
+        deploy(&bed, ENV, &timer("often", "*/10 * * * * * *", Missed::Skip)).await;
+        deploy(&bed, ENV, &timer("daily", "0 0 8 * * * *", Missed::Once)).await;
+        let mut node = node(&bed, &functions);
+        node.lead(true);
+        bed.skew_ms.store(MONTH_MS, Ordering::Relaxed);
+        sleep(Duration::from_secs(55)).await;
+        let day = |number: i64| time_text(START_MS + number * 86_400_000);
+        assert_eq!(ran(&functions, "daily"), [day(1), day(30)]);
+        bed.skew_ms.store(0, Ordering::Relaxed);
+        if restarts {
+            node.restart();
+        }
+        sleep(Duration::from_secs(30)).await;
+        assert_eq!(ran(&functions, "often").pop(), Some(time_text(START_MS + 80_000)));
+
+        // The first day has had its run, and the second has not.
+        for days in [1, 2] {
+            bed.skew_ms.store(days * 86_400_000, Ordering::Relaxed);
+            sleep(Duration::from_secs(10)).await;
+        }
+        assert_eq!(ran(&functions, "daily"), [day(1), day(30), day(2)]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_clock_that_is_behind_for_a_moment_resets_no_timer() {
+    let bed = Fixture::new();
+    let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::ZERO));
+    deploy(&bed, ENV, &timer("t", "0 0 8 * * * *", Missed::Once)).await;
+    let node = node(&bed, &functions);
+    node.lead(true);
+    sleep(Duration::from_secs(60)).await;
+    bed.skew_ms.store(-10 * 86_400_000, Ordering::Relaxed);
+    sleep(Duration::from_secs(5)).await;
+    bed.skew_ms.store(0, Ordering::Relaxed);
+    sleep(Duration::from_secs(60)).await;
+    assert!(ran(&functions, "t").is_empty());
 }
