@@ -20,6 +20,7 @@ const ROLES = {
   'schema.change': BUILDERS,
   'rules.change': BUILDERS,
   'function.change': BUILDERS,
+  'function.read': BUILDERS,
   'data.read': BUILDERS,
   'data.write': BUILDERS,
   'user.view': BUILDERS,

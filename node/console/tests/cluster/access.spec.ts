@@ -95,6 +95,7 @@ test('a key is made, shown once and revoked', async ({ page }) => {
   await page.goto(`${env}/access/keys`);
   await page.getByRole('button', { name: 'New key' }).click();
   await page.getByLabel('Scope').selectOption(env);
+  await page.getByRole('dialog').getByLabel('Access', { exact: true }).selectOption('Read-only');
   await page.getByLabel('Lifetime').selectOption('1 hour');
   await expectAccessible(page);
   await page.getByRole('button', { name: 'Create', exact: true }).click();
@@ -105,6 +106,7 @@ test('a key is made, shown once and revoked', async ({ page }) => {
   await dialog.getByRole('button', { name: 'I have saved the key' }).click();
   const row = page.getByRole('row', { name: id });
   await expect(row).toContainText(env);
+  await expect(row).toContainText('Read-only');
   await expect(row).toContainText(cluster?.operator.username ?? '');
   await row.getByRole('button', { name: 'Revoke' }).click();
   await page.getByRole('alertdialog').getByRole('textbox').fill(id);

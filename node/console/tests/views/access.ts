@@ -50,13 +50,20 @@ export const answers: Answers = {
       expiresAtMs: now + (7 - at) * DAY,
     })),
   }),
-  'Operators/WhoAmI': () => ({ operator: 'ann', secretId: '', roles: [{ role: 'owner', env: '' }], env: '', session: 's0' }),
+  'Operators/WhoAmI': () => ({
+    operator: 'ann',
+    secretId: '',
+    roles: [{ role: 'owner', env: '' }],
+    env: '',
+    session: 's0',
+    readOnly: false,
+  }),
   'Cluster/ListKeys': () => ({
     keys: [
-      { secretId: 'AKID7dQe0vXk2mT9', env: 'demo', expiresAtMs: 0 },
-      { secretId: 'AKIDbW4pLs81hZyR', env: '', expiresAtMs: 0 },
-      { secretId: 'AKIDf3Nc6uJa5gEo', env: 'staging', expiresAtMs: now + 9 * 60 * MINUTE },
-      { secretId: 'AKIDx0Mi2rBt7vKq', env: 'staging', expiresAtMs: now - DAY },
+      { secretId: 'AKID7dQe0vXk2mT9', env: 'demo', expiresAtMs: 0, readOnly: false },
+      { secretId: 'AKIDbW4pLs81hZyR', env: '', expiresAtMs: 0, readOnly: false },
+      { secretId: 'AKIDf3Nc6uJa5gEo', env: 'staging', expiresAtMs: now + 9 * 60 * MINUTE, readOnly: true },
+      { secretId: 'AKIDx0Mi2rBt7vKq', env: 'staging', expiresAtMs: now - DAY, readOnly: false },
     ],
   }),
   'Cluster/CreateKey': () => ({
@@ -64,6 +71,7 @@ export const answers: Answers = {
     secretKey: 'made-up-for-the-picture',
     sessionToken: '',
     expiresAtMs: 0,
+    readOnly: false,
   }),
   'Audit/ReadAudit': ({ action, sinceMs = 0, untilMs = 0, limit = 100 }) => {
     if (action === 'key.create') {

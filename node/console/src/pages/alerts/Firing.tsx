@@ -36,7 +36,6 @@ function placeOf({ kind, node, env, subject }: Alert): { to: Target; env?: strin
     case 'index_failed':
       return { to: ['data', subject, 'indexes'], env };
     case 'calls_cut_off':
-    case 'timer_ahead':
     case 'trigger_behind':
     case 'function_failing':
       return { to: ['functions', subject, 'logs'], env };

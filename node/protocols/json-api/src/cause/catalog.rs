@@ -130,6 +130,8 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("operator_exists", "an operator with this name already exists; choose another name"),
     ("operator_password_invalid", "an operator password must have at least {least} characters and at most {most} bytes"),
     ("operator_forbidden", "operator `{name}` ({role}) may not perform `{action}`{place}; ask an owner for a role with this permission"),
+    ("key_read_only", "this key is read-only and may not perform `{action}`; use a key with full rights"),
+    ("key_read_only_level", "a read-only key needs feature level {needed}, but the cluster is at {level}; finalize the upgrade first"),
     ("sign_in_failed", "the operator does not exist or the password is wrong"),
     ("sign_in_throttled", "too many attempts; wait {seconds} s"),
     ("password_wrong", "the current password is wrong"),

@@ -10,6 +10,7 @@ import { Note } from '@/ui/notes';
 
 /** Hours that a temporary key may live; a week is the most. `0` = for good. */
 const LIVES = ['0', '1', '12', '24', '168'] as const;
+const RIGHTS = ['full', 'readOnly'] as const;
 
 export interface CreateKeyProps {
   onClose: () => void;
@@ -21,10 +22,12 @@ export function CreateKey({ onClose, onDone }: CreateKeyProps) {
   const { t } = useTranslation(['access', 'common']);
   const here = usePlace().env;
   const [env, setEnv] = useState(here);
+  const [rights, setRights] = useState<(typeof RIGHTS)[number]>('full');
+  const readOnly = rights === 'readOnly';
   const [hours, setHours] = useState<(typeof LIVES)[number]>('0');
   const { data } = useCall('Cluster/ListEnvironments', {}, { staleMs: 30_000 });
   const names = [...new Set([here, ...(data?.environments ?? []).map(({ name }) => name)])];
-  const create = useChange(() => call('Cluster/CreateKey', { env, temporaryHours: Number(hours) }), {
+  const create = useChange(() => call('Cluster/CreateKey', { env, temporaryHours: Number(hours), readOnly }), {
     refreshes: ['Cluster/ListKeys', 'Audit/ReadAudit'],
     onDone: (key) => onDone(key, env),
     quiet: true,
@@ -37,7 +40,14 @@ export function CreateKey({ onClose, onDone }: CreateKeyProps) {
         onChange={setEnv}
         options={[...names.map((id) => ({ id, label: id })), { id: '', label: t('keys.everything') }]}
       />
-      {!env && <Note tone="warn">{t('keys.everythingText')}</Note>}
+      <Select
+        label={t('keys.rights')}
+        value={rights}
+        onChange={setRights}
+        options={RIGHTS.map((id) => ({ id, label: t(`keys.${id}`) }))}
+      />
+      {readOnly && <Note>{t('keys.readOnlyText')}</Note>}
+      {!env && !readOnly && <Note tone="warn">{t('keys.everythingText')}</Note>}
       <Select
         label={t('keys.life')}
         value={hours}

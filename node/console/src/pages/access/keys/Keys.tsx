@@ -92,6 +92,7 @@ function KeyList() {
               title: t('keys.opens'),
               render: ({ env }) => (env ? <Text>{env}</Text> : <Badge tone="warn">{t('keys.all')}</Badge>),
             },
+            { id: 'rights', title: t('keys.rights'), render: ({ readOnly }) => t(readOnly ? 'keys.readOnly' : 'keys.full') },
             { id: 'ends', title: t('keys.ends'), render: ({ expiresAtMs }) => <End ms={expiresAtMs} /> },
             {
               id: 'made',
