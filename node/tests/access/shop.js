@@ -105,9 +105,9 @@ async function newOperator(role, env) {
   return signedIn(await must(post(NOBODY, '/operators/v1/sign-in', { name, password: PASSWORD })), () => newOperator(role, env));
 }
 
-/** @type {(env: string) => Promise<Caller>} */
-async function newKey(env) {
-  const account = await manage('Cluster/CreateKey', { env });
+/** @type {(env: string, readOnly?: boolean) => Promise<Caller>} */
+async function newKey(env, readOnly = false) {
+  const account = await manage('Cluster/CreateKey', { env, readOnly });
   return { token: `${account.secretId}.${account.secretKey}`, account };
 }
 
@@ -118,7 +118,7 @@ const spareUser = async (caller) => (caller.account?.sub && caller.another ? cal
 const spareOperator = async (caller) => (caller.account?.operator && caller.another ? caller.another() : caller);
 
 /** An action on `/web` in the environment that the caller belongs to. @type {typeof web} */
-const inOwnEnvironment = (caller, action, members) => web(caller, action, { env: caller.token === clusterKey.token ? ENV : undefined, ...members });
+const inOwnEnvironment = (caller, action, members) => web(caller, action, { env: [clusterKey.token, callers['read*'].token].includes(caller.token) ? ENV : undefined, ...members });
 
 async function startServers() {
   const upstream = http.createServer(async (request, response) => {
@@ -188,16 +188,16 @@ function settings() {
 }
 
 async function addCallers() {
-  const [anonymous, webUser, wechat, disabled, foreign, editor, viewer, developer, outsider, owner, key, otherKey] = await Promise.all([
+  const [anonymous, webUser, wechat, disabled, foreign, editor, viewer, developer, outsider, owner, key, otherKey, reader] = await Promise.all([
     newAnonymousUser(), newWebUser(), newWechatUser(OPENID), newWebUser(), newWebUser('other'),
     newOperator('editor'), newOperator('viewer'), newOperator('developer'), newOperator('developer', 'other'), newOperator('owner'),
-    newKey(ENV), newKey('other'),
+    newKey(ENV), newKey('other'), newKey('', true),
   ]);
   await disable(disabled);
   const visitor = { token: (await manage('PublishableKeys/CreatePublishableKey', { env: ENV })).key, address: '192.0.2.1' };
   Object.assign(callers, {
     nobody: NOBODY, visitor, anon: anonymous, web: webUser, wechat, off: { ...disabled, another: undefined }, 'user@o': foreign,
-    editor, viewer, dev: developer, 'dev@o': outsider, owner, key, 'key@o': otherKey, 'key*': clusterKey,
+    editor, viewer, dev: developer, 'dev@o': outsider, owner, key, 'key@o': otherKey, 'key*': clusterKey, 'read*': reader,
   });
 }
 

@@ -37,6 +37,7 @@ site.nodeVariables = { ...PREVIOUS.env };
 site.variables.YUNBASE_BACKUP_REPO = path.join(scratch, 'repository');
 const picture = randomBytes(100000);
 const contentOf = (round) => Buffer.concat([Buffer.from(String(round)), picture]);
+const backupFormat = () => JSON.parse(fs.readFileSync(path.join(scratch, 'repository/config'), 'utf8')).version;
 let firstLevel;
 let phones;
 let beforeUpgrade;
@@ -157,6 +158,9 @@ test('until then a node can go back, and the previous release reads the backup',
   await replace(3, NEXT);
   await reachesLevels(0, 1, [1, 1, 1]);
   await archived();
+  assert.equal(backupFormat(), 5);
+  const asked = { method: 'POST', headers: { authorization: `Bearer ${site.secretId}.${site.secretKey}`, 'content-type': 'application/json' }, body: '{"readOnly": true}' };
+  assert.match(await (await fetch(`${site.url}/yunbase.v1.Cluster/CreateKey`, asked)).text(), /a read-only key needs feature level 6, but the cluster is at 5/);
   await replace(1, PREVIOUS);
   await reachesLevels(0, 0, [0, 1, 1]);
 });
@@ -187,6 +191,7 @@ test('no client has seen an error, and each request took effect once', async (co
 
 test('the backup restores the present, and a moment before the upgrade', async () => {
   await archived();
+  await retry(() => assert.equal(backupFormat(), 6));
   await site.cli('backup', 'verify', '--all');
   await site.cli('backup', 'restore', '--as', 'after', '--yes');
   for (const name of ['counters', 'posts']) assert.deepEqual(await site.documents(name, 'after'), await site.documents(name));

@@ -1,5 +1,5 @@
 'use strict';
-// A node that starts once with its clock 30 days ahead: nothing is purged, and its timers can be found and reset.
+// A node that starts once with its clock 30 days ahead: nothing is purged, and its timers resume by themselves.
 
 const assert = require('node:assert/strict');
 const { once } = require('node:events');
@@ -10,12 +10,10 @@ const { retry } = require('../lib/wait');
 
 const PORT = 23600;
 const DAY_MS = 86_400_000;
-const cluster = new Cluster(PORT, `http://127.0.0.1:${PORT + 10}`, { alert_delay_s: 1 });
+const cluster = new Cluster(PORT, `http://127.0.0.1:${PORT + 10}`);
 const tick = { source: 'exports.main = async ({ Time }) => console.log(Time)', triggers: [{ name: 'often', type: 'timer', config: '* * * * * * *' }] };
 
 const json = async (...words) => JSON.parse(await cluster.cli(...words, '-o', 'json'));
-const daysToNextRun = async () => Math.round((Date.parse((await json('fn', 'list'))[0].next_run) - Date.now()) / DAY_MS) || 0;
-const doctor = async () => (await cluster.attempt(['doctor'])).stdout;
 
 async function restart(variables) {
   const [node] = cluster.nodes;
@@ -56,16 +54,11 @@ test('a dropped collection, a deleted file and a deleted environment are still t
   await cluster.cli('env', 'restore', 'old');
 });
 
-test('the stopped timer is shown, raises an alert, and runs again after a deploy', async () => {
-  assert.equal(await daysToNextRun(), 30);
-  assert.match(await doctor(), /timer `often` of function `tick` does not run before/);
-  await retry(async () => assert.match(await cluster.cli('alert', 'firing'), /timer_ahead/));
-
-  await cluster.deploy({ tick });
-  assert.equal(await daysToNextRun(), 0);
-  await retry(async () => assert.ok((await json('fn', 'logs', 'tick', '--limit', '1000')).some(({ version }) => version === 2)));
-  await retry(async () => assert.doesNotMatch(await cluster.cli('alert', 'firing'), /timer_ahead/));
-  assert.doesNotMatch(await doctor(), /does not run before/);
-  await cluster.deploy({ tick });
-  assert.equal((await json('fn', 'list'))[0].version, 2);
+test('the timer runs again at the corrected time, without a deploy', async () => {
+  const corrected = Date.now();
+  await retry(async () => {
+    const times = (await cluster.cli('fn', 'logs', 'tick', '--limit', '1000', '-o', 'json')).match(/\d{4}-\d\d-\d\dT[\d:]+Z/g) ?? [];
+    assert.ok(times.map(Date.parse).some((time) => time > corrected && time < corrected + DAY_MS));
+  });
+  assert.equal((await json('fn', 'list'))[0].version, 1);
 });
