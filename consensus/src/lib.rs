@@ -99,7 +99,7 @@ pub use options::{CompactionOptions, HostOptions, ProposalOptions, RaftOptions, 
 pub use peer_network::{
     ClusterId, InvalidClusterId, Lane, Parties, PeerError, PeerHandler, PeerNetwork, PeerRequest, PeerResponse,
 };
-pub use peer_service::{PeerEndpoint, PeerService};
+pub use peer_service::{PeerEndpoint, PeerService, StreamPermit};
 pub use pending_answers::{PendingAnswer, PendingAnswers};
 pub use proposer::Proposed;
 pub use read_index::Barrier;

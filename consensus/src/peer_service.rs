@@ -28,6 +28,10 @@ const ANSWER_QUEUE: usize = 256;
 /// The tonic service that a node mounts on its peer port.
 pub type PeerService = PeerServer<PeerEndpoint>;
 
+/// An extension of the request that opens a stream. The stream ends at the first message for which it returns `false`.
+#[derive(Clone)]
+pub struct StreamPermit(pub Arc<dyn Fn() -> bool + Send + Sync>);
+
 /// Serves a host's groups to its peers.
 pub struct PeerEndpoint {
     handler: Arc<dyn PeerHandler>,
@@ -52,13 +56,15 @@ impl Peer for PeerEndpoint {
         request: tonic::Request<Streaming<proto::Request>>,
     ) -> Result<tonic::Response<Answers>, Status> {
         let (sender, receiver) = mpsc::channel(ANSWER_QUEUE);
-        self.runtime.spawn(serve_stream(self.handler.clone(), request.into_inner(), sender));
+        let permit = request.extensions().get::<StreamPermit>().cloned();
+        self.runtime.spawn(serve_stream(self.handler.clone(), permit, request.into_inner(), sender));
         Ok(tonic::Response::new(Box::pin(ReceiverStream::new(receiver))))
     }
 }
 
 async fn serve_stream(
     handler: Arc<dyn PeerHandler>,
+    permit: Option<StreamPermit>,
     mut requests: Streaming<proto::Request>,
     answers: mpsc::Sender<Result<proto::Response, Status>>,
 ) {
@@ -88,6 +94,7 @@ async fn serve_stream(
                 }
             }
             request = requests.message(), if under_way.len() < STREAM_MAX_REQUESTS => match request {
+                Ok(Some(_)) if permit.as_ref().is_some_and(|permit| !(permit.0)()) => return,
                 Ok(Some(request)) => {
                     let id = request.id;
                     let handled = handler.handle(from, PeerRequest(request));

@@ -112,7 +112,7 @@ impl Node {
         services.functions.fence(&services.inside);
         // Before the groups open: they may need their peers to elect a leader.
         tasks::serve_peers(&node, &services, peer_port, opened)?;
-        let groups = Groups::open(&node, opened).await?;
+        let groups = Box::pin(Groups::open(&node, opened)).await?;
         // Critical, because only this run knows which closed databases are still in use.
         let groups = groups.run(services.peers.clone(), node.stopping.clone());
         node.jobs.adopt_critical("groups", tokio::spawn(groups));
@@ -158,6 +158,11 @@ impl Node {
     pub(crate) fn was_removed(&self) -> bool {
         let removed = DataDir::open(&self.data_dir).and_then(|data| data.removed());
         matches!(removed, Ok(Some(_)))
+    }
+
+    /// Whether another process has become this node.
+    pub(crate) fn was_replaced(&self) -> bool {
+        self.opened.members.is_replaced()
     }
 
     /// Gives each call and request a minute to finish, unless the node fails meanwhile.

@@ -28,6 +28,7 @@ use yunbase_base::scan_threads::ScanThreads;
 use yunbase_base::spill::SpillFolder;
 use yunbase_base::system_store::{Changes, Layout, Scope, SystemStore, record};
 use yunbase_base::{data_format, durable_file};
+use yunbase_cluster::addresses::forget_others;
 use yunbase_consensus::{GroupId, GrpcNetwork, Host, HostOptions, LogEngine, LogOptions, Peer};
 use yunbase_docdb::op::FindOp;
 use yunbase_docdb::rocks_options::RocksShared;
@@ -244,6 +245,7 @@ impl Survivor {
         let is_committed = ClusterStore::new(execute, TIMEOUT).commit(changes).await?;
         anyhow::ensure!(is_committed, "failed to remove the other nodes; run the command again");
         host.shutdown().await?;
+        forget_others(data.path(), self.offline.identity.node_id, &self.own.peer_address)?;
         std::fs::remove_file(&marker)?;
         Ok(yunbase_os::sync_folder(data.path())?)
     }

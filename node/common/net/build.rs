@@ -2,7 +2,7 @@
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=proto");
-    let files = ["node", "joining"].map(|name| format!("proto/yunbase/peer/v1/{name}.proto"));
+    let files = ["node", "joining", "addresses"].map(|name| format!("proto/yunbase/peer/v1/{name}.proto"));
     let descriptors = protox::compile(files, ["proto"])?;
     tonic_prost_build::configure().bytes(".").compile_fds(descriptors)?;
     Ok(())

@@ -11,6 +11,7 @@ use yunbase_cli::failure::{CliError, conclude};
 use yunbase_cli::moment::shown;
 use yunbase_cli::output::OutputArgs;
 
+use super::recovery::owner::become_owner_of;
 use super::serve::{end_as_it_is, exit_of};
 use crate::recovery::{Replica, Survivor};
 
@@ -40,6 +41,9 @@ pub(super) fn run(matches: &ArgMatches) -> Exit {
     let (Ok(args), Ok(output)) = parsed else {
         return Exit::Usage;
     };
+    if let Err(error) = become_owner_of(&args.data_dir) {
+        return conclude(Err(error));
+    }
     match tokio::runtime::Runtime::new() {
         Ok(runtime) => end_as_it_is(conclude(runtime.block_on(Box::pin(recover(&args, output))))),
         Err(error) => conclude(Err(CliError::failed(format!("cannot start the runtime: {error}")))),

@@ -10,7 +10,7 @@
 //! | `owner` | the user that runs the node, and files that it can use |
 //! | `temporary_node` | the node that receives the backups |
 
-mod addresses;
+pub(super) mod addresses;
 pub(super) mod lineage;
 pub(super) mod machine;
 pub(super) mod owner;

@@ -2,6 +2,8 @@
 
 #[cfg(target_os = "linux")]
 mod free_memory;
+#[cfg(target_os = "linux")]
+mod permissions;
 mod raft_log;
 mod repeated_lines;
 mod runtime;
@@ -19,6 +21,7 @@ use yunbase_base::data_format::NewerFormat;
 use yunbase_base::identity::LogLost;
 use yunbase_base::priority::wait_for_lowered_threads;
 use yunbase_cli::exit::Exit;
+use yunbase_cluster::addresses::NodeRunsElsewhere;
 use yunbase_cluster::join::JoinRefused;
 use yunbase_cluster::standing::WasRemoved;
 use yunbase_consensus::LogError;
@@ -91,6 +94,12 @@ fn run_node(matches: &ArgMatches, development_sign_in: bool) -> Exit {
             return Exit::Usage;
         }
     };
+    // Before the parent is monitored, because a change of user ends that.
+    #[cfg(target_os = "linux")]
+    if let Err(error) = super::recovery::owner::become_owner_of(&config.data_dir) {
+        eprintln!("error: {}", error.message);
+        return error.exit;
+    }
     let has_flag = |name: &str| matches!(matches.try_get_one::<bool>(name), Ok(Some(true)));
     #[cfg(target_os = "linux")]
     if super::recovery::is_unfinished(&config.data_dir) && !has_flag("for-recovery") {
@@ -151,7 +160,7 @@ fn exit_with_parent() -> Result<(), &'static str> {
 /// Chooses the exit code, so that supervisors can recognize errors that a restart will not fix.
 pub(super) fn exit_of(error: &anyhow::Error) -> Exit {
     let log_lost = matches!(error.downcast_ref(), Some(LogLost::Lost { .. } | LogLost::Foreign { .. }));
-    if error.is::<WasRemoved>() || error.is::<NewerFormat>() || log_lost {
+    if error.is::<WasRemoved>() || error.is::<NodeRunsElsewhere>() || error.is::<NewerFormat>() || log_lost {
         return Exit::Unsafe;
     }
     match error.downcast_ref() {
@@ -181,7 +190,17 @@ async fn serve(config: Config, stops_on_eof: bool, file: Option<PathBuf>) -> any
     let cancelled = async {
         stop.next().await;
     };
+    #[cfg(target_os = "linux")]
+    let folders: Vec<PathBuf> = config.chunk_dirs.iter().map(PathBuf::from).chain([config.data_dir.clone()]).collect();
     let started = Node::start(config, cancelled).await;
+    #[cfg(target_os = "linux")]
+    let started = started.map_err(|error| {
+        let is_unexplained = matches!(exit_of(&error), Exit::Failed);
+        match folders.iter().filter(|_| is_unexplained).find_map(|folder| permissions::explain(folder)) {
+            Some(explanation) => error.context(explanation),
+            None => error,
+        }
+    });
     if let Err(error) = &started
         && is_out_of_space(&format!("{error:#}"))
     {
@@ -201,6 +220,10 @@ async fn serve(config: Config, stops_on_eof: bool, file: Option<PathBuf>) -> any
         failure = node.failed() => {
             if is_out_of_space(&failure) {
                 tracing::error!(failure, "a write ran out of disk space; the node is restarting to recover from its logs");
+                restart();
+            }
+            if node.was_replaced() {
+                tracing::warn!("{failure}; this process restarts, and exits if that one answers");
                 restart();
             }
             match node.was_removed() {

@@ -12,6 +12,7 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::refresh;
 use yunbase_base::durable_file;
 use yunbase_base::spill::SpillFolder;
+use yunbase_cluster::addresses::StartRefused;
 use yunbase_cluster::inspect::own_views_of_leaders;
 use yunbase_cluster::peer::PeerCalls;
 use yunbase_consensus::{Admission, GroupId, MembershipError, NodeId, Peer};
@@ -41,6 +42,7 @@ pub(super) struct Groups {
 
 impl Groups {
     /// Opens group 0, which has the map, and every group with files here: each may still need this node's vote.
+    /// First waits until no other process can vote as this node.
     pub(super) async fn open(node: &Replication, opened: &mut Opened) -> anyhow::Result<Self> {
         let Replication { config, data, identity, .. } = node;
         let spill = SpillFolder::open(data.spill())
@@ -52,6 +54,19 @@ impl Groups {
             misplaced: BTreeMap::new(),
             closed: BTreeMap::new(),
         };
+        let cluster = open_database(data, 0, &groups.shared).await?;
+        if node.members.is_empty() {
+            refresh::refresh(&cluster, &node.map).await;
+        }
+        match Box::pin(node.members.confirm()).await {
+            Ok(()) => {}
+            Err(StartRefused::Copy(error)) => return Err(error.into()),
+            Err(StartRefused::Removed(error)) => {
+                data.set_removed(identity.node_id)?;
+                return Err(error.into());
+            }
+            Err(StartRefused::Io(error)) => return Err(error).context("failed to store the members' addresses"),
+        }
         let marker = data.path().join("founded");
         let is_founding =
             config.bootstrap && identity.node_id == 1 && durable_file::read::<bool>(&marker, "marker", 1)?.is_none();
@@ -59,7 +74,10 @@ impl Groups {
         ids.extend(node.log.groups().into_iter().map(|group| group.0));
         ids.extend(0..if is_founding { identity.groups } else { 1 });
         for id in ids {
-            let group = groups.open_one(GroupId(id)).await?;
+            let group = match id {
+                0 => groups.start(GroupId(0), cluster.clone()).await?,
+                _ => groups.open_one(GroupId(id)).await?,
+            };
             if id == 0 {
                 let (database, map) = (group.database().clone(), node.map.clone());
                 let (applied, stop) = (group.watch_applied(), node.stopping.clone());
@@ -78,8 +96,12 @@ impl Groups {
     }
 
     async fn open_one(&self, id: GroupId) -> anyhow::Result<Arc<GroupRuntime>> {
-        let Replication { config, data, host, router, scan_threads, .. } = &self.node;
-        let database = open_database(data, id.0, &self.shared).await?;
+        let database = open_database(&self.node.data, id.0, &self.shared).await?;
+        self.start(id, database).await
+    }
+
+    async fn start(&self, id: GroupId, database: Arc<Database>) -> anyhow::Result<Arc<GroupRuntime>> {
+        let Replication { config, host, router, scan_threads, .. } = &self.node;
         let state = Arc::new(DatabaseState::new(database.clone()));
         let applied = state.watch_applied();
         let group = host.open_group(id, state).await.with_context(|| format!("failed to open group {id}"))?;

@@ -18,6 +18,7 @@ use yunbase_net::{head, middleware};
 /// The jobs that do not wait. Critical jobs, such as the ports and Raft, never do.
 const JOBS: &[&str] = &[
     // They make the node a member that operators can reach.
+    "addresses",
     "certificate",
     "cluster-map",
     "cluster-map-sync",

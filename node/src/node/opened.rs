@@ -7,6 +7,7 @@ use tokio::sync::watch;
 use yunbase_base::identity::DirLock;
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_chunkstore::Store;
+use yunbase_cluster::addresses::Addresses;
 use yunbase_consensus::{Host, LogEngine};
 use yunbase_docdb::rocks_options::RocksShared;
 use yunbase_functions::NodeFunctions;
@@ -25,6 +26,7 @@ const RELEASE_POLL: Duration = Duration::from_millis(5);
 /// What has to be closed in good order before the process ends, also when a start was refused or cut off half way.
 pub(super) struct Opened {
     pub(super) host: Host,
+    pub(super) members: Arc<Addresses>,
     pub(super) router: Arc<Router>,
     pub(super) stop: watch::Sender<bool>,
     pub(super) stop_peers: watch::Sender<bool>,
@@ -78,6 +80,7 @@ impl Opened {
         drop(self.chunks);
         self.router.close();
         drop(self.router);
+        self.members.close();
         drop(self.host);
         let given_up = Instant::now() + RELEASE_TIMEOUT;
         while self.shared.holders() > 1 || self.log.holders() > 1 {

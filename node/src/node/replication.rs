@@ -10,6 +10,7 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::direct_io;
 use yunbase_base::identity::{DataDir, DirLock, Identity};
 use yunbase_base::scan_threads::ScanThreads;
+use yunbase_cluster::addresses::{Addresses, Advertised};
 use yunbase_cluster::upgrade::Hold;
 use yunbase_consensus::{Admission, Host, LogEngine, LogOptions};
 use yunbase_docdb::rocks_options::RocksShared;
@@ -37,6 +38,8 @@ pub(super) struct Replication {
     pub(super) map: SharedMap,
     pub(super) hold: Hold,
     pub(super) addresses: PeerAddresses,
+    /// Which process is each member.
+    pub(super) members: Arc<Addresses>,
     pub(super) endpoints: EndpointFactory,
     pub(super) log: LogEngine,
     pub(super) host: Host,
@@ -68,6 +71,12 @@ impl Replication {
         }
         let log = LogEngine::open(&data.consensus(), log_options).context("failed to open the Raft log")?;
         let host = start_host(&config, &data, &identity, &addresses, log.clone())?;
+        let advertised = Advertised {
+            peer: config.peer_advertise.clone(),
+            http: config.http_advertise.clone(),
+            is_bound: config.peer_advertise == config.peer_address,
+        };
+        let members = Addresses::open(data.clone(), advertised, addresses.clone(), host.clone(), map.clone())?;
         // Before the groups open, because they write at once.
         let (reserve, disk_free) = (Reserve(config.disk_reserve_bytes), disk::free_bytes(&config).await?);
         let admission = reserve.judge(Admission::All, disk_free);
@@ -92,6 +101,7 @@ impl Replication {
         }
         let opened = Opened {
             host: host.clone(),
+            members: members.clone(),
             router: router.clone(),
             stop,
             // Separate from `stop`: handing leadership over needs the peer port until the end.
@@ -117,6 +127,7 @@ impl Replication {
             map,
             hold,
             addresses,
+            members,
             endpoints,
             log,
             host,

@@ -56,9 +56,10 @@ pub(super) fn serve_peers(
         node.map.clone(),
         services.peers.clone(),
         services.audit.clone(),
+        node.config.public_url.clone(),
         now_ms,
     );
-    let joining = join::JoiningService::new(node.identity.node_id, membership, listeners);
+    let joining = join::JoiningService::new(node.identity.node_id, membership, node.members.clone(), listeners);
     let forward = ForwardServer::new(Arc::new(node.handle()));
     let prompt = port.serve_prompt(lanes.prompt, node.host.peer_service(), forward, joining);
     let files = &services.files;
@@ -175,6 +176,9 @@ fn start_checks(jobs: &Spawner) {
             node.jobs.failure(),
             stop,
         )
+    });
+    jobs.spawn("addresses", |node, services, stop| {
+        node.members.clone().run(services.store.clone(), node.jobs.failure(), stop)
     });
     jobs.spawn("master-key", |node, services, stop| {
         encryption::run(services.store.clone(), node.map.clone(), node.router.clone(), node.jobs.failure(), stop)

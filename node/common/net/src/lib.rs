@@ -4,6 +4,7 @@
 //! Every connection, header block and body that passes through here has a limit. This crate must never interpret a
 //! request or decide what a client may do.
 
+pub mod addresses_proto;
 pub mod aside;
 pub mod body;
 pub mod body_timer;

@@ -2,9 +2,11 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use tonic::Status;
+use tonic::metadata::MetadataMap;
 use tonic::service::Interceptor;
 use tonic::transport::server::{TcpConnectInfo, TlsConnectInfo};
 use tonic::transport::{Channel, Endpoint};
@@ -58,31 +60,58 @@ impl Interceptor for PeerAuth {
     }
 }
 
-/// How this node reaches its peers: by the address in the cluster map, else the one that a group's membership gives,
-/// always as the node that is meant.
+/// Precedes the generation of the caller's address in `user-agent`, the one header that an endpoint adds to every request.
+const GENERATION_PREFIX: &str = "yunbase-generation/";
+
+/// The generation of the address of the process that has sent a request. Release 0.6.0 states none.
+pub fn generation_of(metadata: &MetadataMap) -> u64 {
+    let agent = metadata.get("user-agent").and_then(|value| value.to_str().ok()).unwrap_or_default();
+    agent.split(' ').find_map(|product| product.strip_prefix(GENERATION_PREFIX)?.parse().ok()).unwrap_or(0)
+}
+
+/// How this node reaches its peers: by the address that one has moved to, else that in the cluster map, else the one that
+/// a group's membership gives, always as the node that is meant.
 #[derive(Clone)]
 pub struct PeerAddresses {
     certificates: NodeCertificates,
     cluster_id: String,
     map: SharedMap,
+    moved: Arc<Mutex<HashMap<NodeId, String>>>,
+    generation: Arc<AtomicU64>,
 }
 
 impl PeerAddresses {
     /// Addresses of the nodes in `map`.
     pub fn new(certificates: NodeCertificates, cluster_id: String, map: SharedMap) -> Self {
-        Self { certificates, cluster_id, map }
+        Self { certificates, cluster_id, map, moved: Arc::default(), generation: Arc::default() }
+    }
+
+    /// Reaches `node` at `address`, whatever the map says.
+    pub fn set_moved(&self, node: NodeId, address: String) {
+        self.moved.lock().insert(node, address);
+    }
+
+    /// States the generation of this node's own address on later connections.
+    pub fn set_generation(&self, generation: u64) {
+        self.generation.store(generation, Ordering::Release);
     }
 
     /// The endpoint of a node.
     pub fn endpoint(&self, node: NodeId, fallback: Option<&str>) -> Result<Endpoint, String> {
-        let map = self.map.get();
-        let address = map
-            .nodes
-            .get(&node)
-            .map(|record| record.peer_address.as_str())
+        let (map, moved) = (self.map.get(), self.moved.lock().get(&node).cloned());
+        let address = moved
+            .as_deref()
+            .or_else(|| map.nodes.get(&node).map(|record| record.peer_address.as_str()))
             .or(fallback)
             .ok_or_else(|| format!("the address of node {node} is not known yet"))?;
+        self.endpoint_at(node, address)
+    }
+
+    /// The endpoint of a node at a given address.
+    pub fn endpoint_at(&self, node: NodeId, address: &str) -> Result<Endpoint, String> {
+        let agent = format!("{GENERATION_PREFIX}{}", self.generation.load(Ordering::Acquire));
         Endpoint::from_shared(format!("https://{address}"))
+            .and_then(|endpoint| endpoint.user_agent(agent))
             .and_then(|endpoint| endpoint.tls_config(self.certificates.client(&self.cluster_id, node)))
             .map_err(|error| format!("{address}: {error}"))
     }

@@ -4,6 +4,7 @@
 //! This crate must never serve a call that has not passed the gRPC authenticator of `yunbase-auth`, or the certificate
 //! check on the peer port.
 
+pub mod addresses;
 pub mod automatic_indexes;
 pub mod balancer;
 pub mod deletions;

@@ -19,6 +19,7 @@ use yunbase_consensus::PeerService;
 use yunbase_files::blobs::server::ChunkService;
 use yunbase_functions::PeerFunctions;
 use yunbase_insight::PeerInsight;
+use yunbase_net::addresses_proto::addresses_server::AddressesServer;
 use yunbase_net::connections::traffic::PeerSocket;
 use yunbase_net::joining_proto::joining_server::JoiningServer;
 use yunbase_net::lanes::Incoming;
@@ -29,6 +30,7 @@ use yunbase_net::peers::PeerAuth;
 use yunbase_net::tls::NodeCertificates;
 use yunbase_router::forward::ForwardServer;
 
+use crate::addresses::{AddressService, Fence};
 use crate::join::JoiningService;
 use crate::upgrade::Hold;
 
@@ -74,7 +76,9 @@ impl PeerPort {
         let membership = joining.membership.clone();
         let checks = CheckService(membership.peers.router().clone());
         let loads = LoadService(membership.peers.router().clone());
+        let raft = InterceptedService::new(raft, Fence(joining.addresses.clone()));
         let routes = Routes::new(self.for_members(raft))
+            .add_service(self.for_members(AddressesServer::new(AddressService(joining.addresses.clone()))))
             .add_service(self.for_members(LoadsServer::new(loads)))
             .add_service(self.for_members(PulseServer::from_arc(membership.peers.pulses.clone())))
             .add_service(self.for_members(forward))

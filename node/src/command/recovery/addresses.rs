@@ -9,7 +9,7 @@ use yunbase_cli::output::print_warning;
 const LISTENING: [&str; 4] = ["http_address", "peer_address", "s3_address", "metrics_address"];
 const ADVERTISED: [&str; 2] = ["http_advertise", "peer_advertise"];
 
-pub(super) fn is_local(host: &str) -> bool {
+pub(in crate::command) fn is_local(host: &str) -> bool {
     UdpSocket::bind((host.trim_matches(['[', ']']), 0)).is_ok()
 }
 

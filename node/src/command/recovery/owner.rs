@@ -1,13 +1,17 @@
 //! The user that runs the node. Root acts for that user; anybody else is that user.
 
+use std::ffi::CString;
 use std::fs::{self, File, Permissions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown, fchown};
 use std::path::{Path, PathBuf};
 
-use nix::unistd::{Gid, Uid, User, getegid, geteuid, setfsgid, setfsuid};
+use nix::sys::prctl::set_dumpable;
+use nix::unistd::{Gid, Uid, User, getegid, geteuid, initgroups, setfsgid, setfsuid, setgid, setgroups, setuid};
 use tokio::process::Command;
 use yunbase_base::files;
+use yunbase_cli::exit::Exit;
+use yunbase_cli::failure::CliError;
 
 #[derive(Clone, Copy)]
 pub(in crate::command) struct Owner {
@@ -25,7 +29,36 @@ pub(in crate::command) fn partial_of(path: &Path) -> io::Result<(PathBuf, File)>
     Ok((partial.into(), file))
 }
 
+/// Makes a process of root the user that owns `data_dir`, for good, so that it leaves no file that this user cannot open.
+pub(in crate::command) fn become_owner_of(data_dir: &Path) -> Result<(), CliError> {
+    let Some(owner) = Owner::of_folder(data_dir).filter(|owner| owner.is_other()) else {
+        return Ok(());
+    };
+    owner.assume().map_err(|error| {
+        let (folder, user) = (data_dir.display(), owner.name());
+        let message = yunbase_cli::say!(
+            "{folder} belongs to user {user}, and switching to that user failed: {error}; run the command as {user}",
+            "{folder} 属于用户 {user}，但无法切换到该用户：{error}；请以 {user} 的身份运行此命令",
+        );
+        CliError::new(Exit::Auth, message)
+    })
+}
+
 impl Owner {
+    /// Takes this user's ids and groups, as a service manager would give them.
+    fn assume(self) -> nix::Result<()> {
+        let user = self.user();
+        let gid = user.as_ref().map_or(self.gid, |user| user.gid);
+        match user.and_then(|user| CString::new(user.name).ok()) {
+            Some(name) => initgroups(&name, gid)?,
+            None => setgroups(&[])?,
+        }
+        setgid(gid)?;
+        setuid(self.uid)?;
+        // The change of user has given this process's files in /proc to root.
+        set_dumpable(true)
+    }
+
     pub(in crate::command) fn current() -> Self {
         Self { uid: geteuid(), gid: getegid() }
     }

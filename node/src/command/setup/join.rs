@@ -15,11 +15,12 @@ use yunbase_base::identity::DataDir;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::{Format, would};
+use yunbase_cluster::addresses::last_address;
 use yunbase_cluster::join::links;
 use yunbase_cluster::standing::WasRemoved;
 use yunbase_net::joining_proto::joining_client::JoiningClient;
 use yunbase_net::joining_proto::{FetchRequest, FetchResponse};
-use yunbase_net::tls::NewKey;
+use yunbase_net::tls::{NewKey, NodeCertificates};
 use yunbase_protocol::status::Health;
 
 use super::host::Host;
@@ -28,6 +29,7 @@ use super::plan::{Plan, SECRET_KEY, parse};
 use super::terminal::{tell, tell_steps};
 use super::token::Token;
 use super::{SHELL_VARIABLES, SetupArgs, steps, unchanged, unfinished};
+use crate::command::recovery::addresses::is_local;
 use crate::command::recovery::cannot;
 use crate::node::membership;
 
@@ -143,7 +145,11 @@ impl Inviter<'_> {
                     Exit::Unsafe,
                     say!("{reason}", "此节点已被移出集群；请移走数据目录后再加入：{reason}"),
                 )),
-                None => Plan::of_member(host),
+                None => {
+                    let plan = Plan::of_member(host)?;
+                    Box::pin(self.refuse_copy(&plan)).await?;
+                    Ok(plan)
+                }
             };
         }
         tell(&say!("asking {address} for the cluster's settings", "正在向 {address} 获取集群的设置"));
@@ -167,6 +173,40 @@ impl Inviter<'_> {
         })?;
         links::check(address, &self.token.join, own, &listener).await.map_err(refused)?;
         Ok(plan)
+    }
+
+    /// Fails unless the member's data on this server is that of its own join, and not a copy of another server's.
+    async fn refuse_copy(&self, plan: &Plan) -> Result<(), CliError> {
+        let (host, config) = (&plan.host, &plan.config);
+        let stored = || -> std::io::Result<_> {
+            let data = DataDir::open(&host.data_dir)?;
+            let identity = data.identity()?.ok_or(std::io::ErrorKind::NotFound)?;
+            let last = last_address(&host.data_dir, identity.node_id)?;
+            Ok((identity, last, NodeCertificates::load(&data.tls())?))
+        };
+        let (identity, last, certificates) = stored().map_err(cannot("read", &host.data_dir))?;
+        let (node, listens) = (identity.node_id, &config.peer_address);
+        let last = last.unwrap_or_else(|| config.peer_advertise.clone());
+        let tls = certificates.filter(|_| !host.is_running).map(|own| own.client(&identity.cluster_id, node));
+        let evidence = if listens.rsplit_once(':').is_some_and(|(name, _)| !is_local(name)) {
+            say!("{listens} is not an address of this server", "{listens} 不是本机的地址")
+        } else if let Some(tls) = tls
+            && links::connect(&last, tls).await.is_ok()
+        {
+            say!("that node runs at {last}", "该节点正在 {last} 上运行")
+        } else if self.fetch(String::new(), false).await.is_ok() {
+            // Without a disk, only an invitation that no server has claimed can be fetched.
+            say!("this line has not been used yet", "而这一行命令尚未使用过")
+        } else {
+            return Ok(());
+        };
+        let (folder, etc) = (host.data_dir.display(), host.beside_config(""));
+        let etc = etc.display();
+        let message = say!(
+            "{folder} has the data of node {node}, but {evidence}; if this server was made from an image or a snapshot, stop its node, move {folder} and the files in {etc} away, and run the line again; node {node} itself needs no line to start",
+            "{folder} 中是节点 {node} 的数据，{evidence}；如果这台服务器由镜像或快照创建，请停止它的节点，移走 {folder} 和 {etc} 中的文件，再重新运行这一行；节点 {node} 本身直接启动即可",
+        );
+        Err(CliError::new(Exit::Unsafe, message))
     }
 
     async fn join(&self, plan: &Plan) -> Result<(), CliError> {

@@ -20,6 +20,7 @@ use yunbase_net::joining_proto::{
 use yunbase_net::tls::node_of;
 
 use super::{MembershipService, check_level, check_protocol, links, unavailable};
+use crate::addresses::{Addresses, Advertised};
 
 const NODES_WANTED: usize = 3;
 
@@ -27,6 +28,7 @@ const NODES_WANTED: usize = 3;
 pub struct JoiningService {
     node: NodeId,
     pub(crate) membership: Arc<MembershipService>,
+    pub(crate) addresses: Arc<Addresses>,
     listeners: mpsc::Sender<TcpListener>,
     /// The addresses that were added since the start. Each is a bound socket.
     added: Mutex<Vec<SocketAddr>>,
@@ -34,8 +36,13 @@ pub struct JoiningService {
 
 impl JoiningService {
     /// The service of `node`, whose peer port also serves the sockets that are sent to `listeners`.
-    pub fn new(node: NodeId, membership: MembershipService, listeners: mpsc::Sender<TcpListener>) -> Self {
-        Self { node, membership: Arc::new(membership), listeners, added: Mutex::default() }
+    pub fn new(
+        node: NodeId,
+        membership: MembershipService,
+        addresses: Arc<Addresses>,
+        listeners: mpsc::Sender<TcpListener>,
+    ) -> Self {
+        Self { node, membership: Arc::new(membership), addresses, listeners, added: Mutex::default() }
     }
 
     /// Moves the only node to other addresses without a restart. It keeps listening on the old ones.
@@ -53,6 +60,9 @@ impl JoiningService {
             added.push(address);
             tracing::info!(%address, "listening for peers");
         }
+        let advertised = Advertised { peer: peer_address.to_owned(), http: http_address.to_owned(), is_bound: true };
+        let stored = self.addresses.advertise(advertised).await;
+        stored.map_err(|error| Status::unavailable(format!("failed to store the address: {error}")))?;
         let set = bson::doc! { "$set": { "peer_address": peer_address, "http_address": http_address } };
         let store = &self.membership.store;
         let updated = store.update::<bson::Document>(NODES, self.node.cast_signed(), set);
