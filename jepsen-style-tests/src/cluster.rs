@@ -9,6 +9,7 @@
 //! | asking it how it is | `asking`, `status`, `http` |
 //! | one node, its process | `node`, `process` |
 //! | its network: namespaces and the switch between them | `namespace`, `switch` |
+//! | a second process on a copy of its data | `copies` |
 //! | its disks | `disks` |
 //! | I/O errors and clocks | `shim` |
 //! | its control group | `memory` |
@@ -19,6 +20,7 @@
 
 mod asking;
 mod control;
+mod copies;
 mod disks;
 mod error;
 mod founding;
@@ -43,6 +45,7 @@ use std::sync::Arc;
 use parking_lot::RwLock;
 
 pub use control::{Freeze, ShimOf};
+pub use copies::{CopyState, NodeCopy};
 pub use error::ClusterError;
 pub(crate) use error::While;
 pub use memory::{MemoryGroup, memory_groups};

@@ -6,6 +6,7 @@
 
 mod bit_rot;
 mod clocks;
+mod copy;
 mod corruption;
 mod disk_full;
 mod io_errors;
@@ -177,6 +178,7 @@ pub fn all() -> Vec<Box<dyn Nemesis>> {
     all.extend(bit_rot::all());
     all.extend(membership::all());
     all.extend(replacement::all());
+    all.extend(copy::all());
     all.extend(memory::all());
     all.extend(upgrade::all());
     all.extend(moves::all());

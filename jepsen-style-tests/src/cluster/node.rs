@@ -128,13 +128,8 @@ impl Node {
         std::fs::write(&path, text).during(|| format!("write {}", path.display()))
     }
 
-    /// Starts its process, unless it has one.
-    pub(super) fn start(&self, options: &ClusterOptions, undo: &Undo) -> Result<(), ClusterError> {
-        let mut life = self.life.lock();
-        life.look(undo)?;
-        if life.process.is_some() {
-            return Ok(());
-        }
+    /// The command that runs it, without the shim.
+    pub(super) fn command(&self, options: &ClusterOptions) -> Command {
         let mut command = Command::new(&options.binary);
         let ahead = self.releases_ahead.load(Ordering::Relaxed);
         command
@@ -143,6 +138,17 @@ impl Node {
             .arg(self.configuration())
             .env("YUNBASE_TEST_LEVELS_AHEAD", ahead.to_string())
             .envs(options.environment.iter().cloned());
+        command
+    }
+
+    /// Starts its process, unless it has one.
+    pub(super) fn start(&self, options: &ClusterOptions, undo: &Undo) -> Result<(), ClusterError> {
+        let mut life = self.life.lock();
+        life.look(undo)?;
+        if life.process.is_some() {
+            return Ok(());
+        }
+        let mut command = self.command(options);
         if let Some(shim) = &self.shim {
             shim.load(&mut command, &self.data());
         }
@@ -255,7 +261,7 @@ impl Life {
 }
 
 /// Two ports of 127.0.0.1 that nobody uses now.
-fn free_ports() -> std::io::Result<(SocketAddr, SocketAddr)> {
+pub(super) fn free_ports() -> std::io::Result<(SocketAddr, SocketAddr)> {
     let any = (Ipv4Addr::LOCALHOST, 0);
     // Both are held until both are known, or they could be the same.
     let (one, other) = (TcpListener::bind(any)?, TcpListener::bind(any)?);
