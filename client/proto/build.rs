@@ -25,6 +25,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "yunbase/v1/backups.proto",
         "yunbase/v1/lifecycle.proto",
         "yunbase/v1/placement.proto",
+        "yunbase/v1/documents.proto",
     ])?;
     // Encoded by the compiler: the types of `prost` do not know the options of our fields and lose them.
     let descriptors = PathBuf::from(std::env::var("OUT_DIR")?).join("yunbase.v1.bin");

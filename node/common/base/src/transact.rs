@@ -5,7 +5,7 @@ use std::time::Instant;
 use serde::{Deserialize, Serialize};
 use yunbase_docdb_core::op::Op;
 
-use crate::call::{CallFuture, Caller, Failure};
+use crate::call::{CallFuture, Caller, Failure, SessionSequence};
 
 /// Holds open transactions. The router implements it.
 pub trait Transact: Send + Sync + 'static {
@@ -37,6 +37,8 @@ pub struct TransactionCall {
     pub caller: Caller,
     /// The environment.
     pub env: String,
+    /// The caller's session and sequence number, with which a commit can be repeated. Other steps ignore it.
+    pub session: Option<SessionSequence>,
     /// When its caller stops waiting.
     pub deadline: Instant,
     /// For logs and errors.

@@ -24,8 +24,8 @@ impl Router {
                     None => Caller::Administrator { key_id: String::new() },
                     Some(user) => Caller::User(Arc::new(user)),
                 };
-                let ForwardRequest { env, request_id, .. } = request;
-                let call = TransactionCall { id, step, caller, env, deadline, request_id };
+                let ForwardRequest { env, session, request_id, .. } = request;
+                let call = TransactionCall { id, step, caller, env, session, deadline, request_id };
                 match Box::pin(self.transact_here(call)).await {
                     Ok(reply) => ForwardResponse::Replied(reply),
                     Err(failure) => failure.into(),

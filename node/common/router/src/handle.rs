@@ -42,7 +42,7 @@ impl Transact for RouterHandle {
         let router = self.0.clone();
         let requester = Requester::of(&router, &call.caller);
         let author = match call.step {
-            Step::Commit => router.author_of(&call.caller, &call.request_id, None),
+            Step::Commit => router.author_of(&call.caller, &call.request_id, call.session),
             Step::Run(_) | Step::Abort => None,
         };
         let run = requester.scope(async move { router.transact(call).await });

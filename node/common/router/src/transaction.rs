@@ -1,7 +1,8 @@
 //! Executes transactions. Operations read through the router and write to the transaction's working set (`inside`),
 //! subject to the access rules for end users (`held`). They see one state of the database (`snapshot`) and wait for contended
-//! documents (`turns`). The commit is a single write. A request for a transaction on another node is forwarded to that node.
+//! documents (`turns`). The commit is a single write (`commit`). A request for a transaction on another node is forwarded to that node.
 
+mod commit;
 mod held;
 mod inside;
 mod snapshot;
@@ -9,15 +10,11 @@ mod turns;
 
 use std::time::Instant;
 
-use bson::{RawDocumentBuf, doc};
 use yunbase_base::call::{Call, Caller, EndUser, Failure, ReadLevel, Retry, check_collection};
 use yunbase_base::clock::now_ms;
-use yunbase_base::collections::SESSIONS;
-use yunbase_base::error_code::ErrorCode;
 use yunbase_base::transact::{Step, TransactionCall};
-use yunbase_consensus::GroupId;
+use yunbase_consensus::{GroupId, NodeId};
 use yunbase_docdb_core::op::{Op, OpReply};
-use yunbase_docdb_core::transaction::RequiredDocument;
 use yunbase_rules::refusal::DENIED;
 use yunbase_rules::{Denial, subject_of};
 
@@ -58,17 +55,10 @@ impl Router {
             return self.transact_here(call).await;
         }
         let is_commit = call.step == Step::Commit;
-        let left = call.deadline.saturating_duration_since(Instant::now());
-        let user = match &call.caller {
-            Caller::User(user) => Some(EndUser::clone(user)),
-            Caller::Administrator { .. } | Caller::System => None,
-        };
-        let body = ForwardBody::Transaction { id: call.id, step: call.step, user };
-        let request = ForwardRequest {
-            remaining_ms: u64::try_from(left.as_millis()).unwrap_or(u64::MAX),
-            ..self.request(GroupId(0), &call.env, body, None, &call.request_id)
-        };
-        match self.ask_node(node, &request, call.deadline).await {
+        if is_commit && call.session.is_some() {
+            return Box::pin(self.commit_elsewhere(node, &call)).await;
+        }
+        match self.forward_step(node, &call, call.deadline).await {
             Ok(ForwardResponse::Replied(reply)) => Ok(reply),
             Ok(ForwardResponse::Failed(failure)) => Err(failure),
             Err(ForwardError::Unknown(_)) if is_commit => Err(Failure::new(
@@ -82,6 +72,25 @@ impl Router {
             Err(_) => Err(conflict()),
             Ok(_) => Err(Failure::new(FAIL, "unexpected reply from the node", Retry::Never)),
         }
+    }
+
+    async fn forward_step(
+        &self,
+        node: NodeId,
+        call: &TransactionCall,
+        deadline: Instant,
+    ) -> Result<ForwardResponse, ForwardError> {
+        let left = deadline.saturating_duration_since(Instant::now());
+        let user = match &call.caller {
+            Caller::User(user) => Some(EndUser::clone(user)),
+            Caller::Administrator { .. } | Caller::System => None,
+        };
+        let body = ForwardBody::Transaction { id: call.id.clone(), step: call.step.clone(), user };
+        let request = ForwardRequest {
+            remaining_ms: u64::try_from(left.as_millis()).unwrap_or(u64::MAX),
+            ..self.request(GroupId(0), &call.env, body, call.session, &call.request_id)
+        };
+        self.ask_node(node, &request, deadline).await
     }
 
     pub(super) async fn transact_here(&self, call: TransactionCall) -> Result<OpReply, Failure> {
@@ -147,24 +156,11 @@ impl Router {
                 self.leave_turns(&open, call, &[], false).await;
                 Ok(OpReply::Done)
             }
-            Step::Commit => {
-                let open = self.transactions.end(id, env, caller).map_err(missing)?;
-                let _turn = open.turn.lock().await;
-                let set = std::mem::take(&mut *open.set.lock().await);
-                let required = open.owner().map(|owner| signed_in(owner)).transpose()?;
-                let written = set.written();
-                let op = set.into_transaction(required.into_iter().collect()).map(|checked| match checked.is_plain() {
-                    true => Op::Commit(Box::new(checked.transaction)),
-                    false => Op::CommitChecked(Box::new(checked)),
-                });
-                let outcome = match op {
-                    Some(op) => self.run_inside(call, op).await,
-                    None => Ok(OpReply::Done),
-                };
-                let has_lost = is_conflict(&outcome);
-                self.leave_turns(&open, call, &written, has_lost).await;
-                outcome
-            }
+            Step::Commit => match self.transactions.end(id, env, caller) {
+                Ok(open) => self.commit(&open, call).await,
+                Err(_) if call.session.is_some() => self.resolve_commit(call).await,
+                Err(unknown) => Err(missing(unknown)),
+            },
         }
     }
 
@@ -188,19 +184,6 @@ fn own(call: &TransactionCall, op: Op) -> Call {
         deadline: call.deadline,
         request_id: call.request_id.clone(),
     }
-}
-
-/// The document that must exist when an end user commits: ending a session removes its document.
-fn signed_in(user: &EndUser) -> Result<RequiredDocument, Failure> {
-    let raw = |document: bson::Document| {
-        RawDocumentBuf::try_from(&document)
-            .map_err(|error| Failure::new(ErrorCode::SysErr, error.to_string(), Retry::Never))
-    };
-    Ok(RequiredDocument {
-        collection: SESSIONS.to_owned(),
-        id: raw(doc! { "": &user.session })?,
-        filter: raw(doc! { "uid": &user.uid, "expires_at_ms": { "$gt": now_ms() } })?,
-    })
 }
 
 #[cfg(test)]

@@ -2,7 +2,10 @@
 //! requests on one stream.
 
 mod bulk;
+mod bulk_write;
 mod dependents;
+mod distinct;
+mod documents;
 mod triggers;
 mod watches;
 mod wire;
@@ -12,25 +15,25 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::{Stream, StreamExt as _};
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tonic::{Request, Response, Status, Streaming};
 pub(crate) use wire::document;
 pub use wire::with_id;
 use yunbase_auth::grpc::{Admitted, Authenticator};
 use yunbase_auth::operators::gate::Gate;
-use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel, Retry};
-use yunbase_base::error_code::ErrorCode;
+use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel, Retry, SessionSequence};
 use yunbase_base::identity::random_id;
 use yunbase_base::imports::UnfinishedImports;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::transact::Transact;
+use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_insight::Recorder;
 use yunbase_net::multiplex::{StreamLimits, serve};
 use yunbase_net::status::status_of;
 use yunbase_protocol::proto::data_server::{Data, DataServer};
 use yunbase_protocol::proto::{self, RequestFrame, ResponseFrame};
 use yunbase_realtime::Realtime;
-use yunbase_router::{Leaders, OpenSessions, SortedPage, WithoutTriggers};
+use yunbase_router::{Contact, Leaders, OpenSessions, SortedPage, WithoutTriggers};
 
 pub use self::dependents::Dependents;
 pub use self::triggers::Choice;
@@ -52,6 +55,8 @@ pub struct DataService {
     authenticator: Authenticator,
     timeout_max: Duration,
     limits: StreamLimits,
+    /// One permit for each item of the bulk writes in progress.
+    bulk_items: Arc<Semaphore>,
     watches: watches::Watches,
     recorder: Arc<Recorder>,
     stopping: watch::Receiver<bool>,
@@ -63,6 +68,16 @@ struct Way {
     /// By `Execute`, as those of the JSON API do.
     is_single: bool,
     triggers: Choice,
+}
+
+/// A request whose caller has been admitted to its environment.
+struct Context {
+    admitted: Admitted,
+    env: String,
+    deadline: Instant,
+    /// Set if the caller can turn to another node when this one is cut off.
+    contact: Option<Arc<Contact>>,
+    way: Way,
 }
 
 impl DataService {
@@ -92,6 +107,7 @@ impl DataService {
             authenticator,
             timeout_max,
             limits: StreamLimits::default(),
+            bulk_items: Arc::new(Semaphore::new(bulk_write::ITEMS_IN_PROGRESS_MAX)),
             recorder,
             stopping,
         }
@@ -118,17 +134,54 @@ impl DataService {
 
     async fn carry_out(
         &self,
-        mut admitted: Admitted,
+        admitted: Admitted,
         request: proto::Request,
         request_id: String,
         way: Way,
     ) -> Result<proto::response::Result, Failure> {
-        let wanted = Duration::from_millis(u64::from(request.deadline_ms));
+        let read_level = wire::read_level(request.read_level());
+        let context = self.enter(admitted, request.env, request.deadline_ms, request.has_other_nodes, way).await?;
+        let op = request.op.ok_or_else(wire::no_operation)?;
+        if way.is_single {
+            wire::check_explicit(&op)?;
+        }
+        match wire::decode_op(op)? {
+            wire::DecodedOp::OpenSession => {
+                context.admitted.access.check(Action::SchemaView, Place::Environment(&context.env))?;
+                let open = || self.sessions.open_session(context.env.clone(), context.deadline);
+                let (session, window) = match &context.contact {
+                    Some(contact) => contact.unless_lost(Retry::Safe, open).await?,
+                    None => open().await?,
+                };
+                Ok(proto::response::Result::SessionOpened(proto::SessionOpened { session, window }))
+            }
+            wire::DecodedOp::Op(mut op) => {
+                let page = SortedPage::prepare(&mut op);
+                let session = wire::session(request.session, request.sequence);
+                let mut reply = self.run_op(&context, op, session, read_level, request_id).await?;
+                if let Some(page) = page {
+                    page.mark(&mut reply);
+                }
+                Ok(wire::replied(reply))
+            }
+        }
+    }
+
+    /// Checks that the caller's credentials are still valid, and that they open `env`.
+    async fn enter(
+        &self,
+        mut admitted: Admitted,
+        env: String,
+        deadline_ms: u32,
+        has_other_nodes: bool,
+        way: Way,
+    ) -> Result<Context, Failure> {
+        let wanted = Duration::from_millis(u64::from(deadline_ms));
         let timeout = if wanted.is_zero() { self.timeout_max } else { wanted.min(self.timeout_max) };
         let deadline = Instant::now() + timeout;
         let keys = self.authenticator.keys();
-        let contact = match request.has_other_nodes {
-            true => self.leaders.contact(&request.env),
+        let contact = match has_other_nodes {
+            true => self.leaders.contact(&env),
             false => None,
         };
         if !keys.is_confirmed() {
@@ -137,82 +190,74 @@ impl DataService {
                 None => keys.confirm().await?,
             }
         }
-        if !keys.has_env(&request.env) {
+        if !keys.has_env(&env) {
             keys.catch_up(deadline).await;
         }
-        admitted.check_env(&**keys, &request.env)?;
+        admitted.check_env(&**keys, &env)?;
         self.authenticator.again(&mut admitted).await?;
-        let read_level = wire::read_level(request.read_level());
-        let op = request.op.ok_or_else(|| {
-            Failure::new(
-                ErrorCode::InvalidAction,
-                "the request specifies no operation that this node supports",
-                Retry::Never,
-            )
-        })?;
-        if way.is_single {
-            wire::check_explicit(&op)?;
+        Ok(Context { admitted, env, deadline, contact, way })
+    }
+
+    /// Runs one operation behind the checks of roles, triggers and forms.
+    async fn run_op(
+        &self,
+        context: &Context,
+        op: Op,
+        session: Option<SessionSequence>,
+        read_level: ReadLevel,
+        request_id: String,
+    ) -> Result<OpReply, Failure> {
+        let Context { admitted, contact, way, .. } = context;
+        // A stale read needs no majority of the environment's group.
+        let needs_majority = !op.is_read() || read_level != ReadLevel::Stale;
+        let if_broken_off = match op.is_read() {
+            true => Retry::Safe,
+            false => Retry::SameSequence,
+        };
+        let (caller, env, deadline) = (admitted.caller.clone(), context.env.clone(), context.deadline);
+        let call = Call { caller, env, op, session, read_level, deadline, request_id };
+        // The gate reports and records the refusal of a caller who lacks the role.
+        let may_write = !call.op.is_read()
+            && matches!(call.caller, Caller::Administrator { .. })
+            && admitted.access.allows(Action::of_op(&call.op), Place::Environment(&call.env));
+        if may_write && dependents::needs_check(&call.op, way.triggers) {
+            let check = || Box::pin(self.dependents.check(&*self.execute, &call));
+            let checked = match contact {
+                Some(contact) => contact.unless_lost(Retry::Safe, check).await,
+                None => check().await,
+            };
+            checked.map_err(|failure| match way.is_single {
+                true => triggers::with_header_named(failure),
+                false => failure,
+            })?;
         }
-        match wire::decode_op(op)? {
-            wire::DecodedOp::OpenSession => {
-                let place = Place::Environment(&request.env);
-                admitted.access.check(Action::SchemaView, place)?;
-                let open = || self.sessions.open_session(request.env, deadline);
-                let (session, window) = match contact {
-                    Some(contact) => contact.unless_lost(Retry::Safe, open).await?,
-                    None => open().await?,
-                };
-                Ok(proto::response::Result::SessionOpened(proto::SessionOpened { session, window }))
-            }
-            wire::DecodedOp::Op(mut op) => {
-                let page = SortedPage::prepare(&mut op);
-                let session = (request.session != 0).then_some(yunbase_base::call::SessionSequence {
-                    session: request.session,
-                    sequence: request.sequence,
-                });
-                // A stale read needs no majority of the environment's group.
-                let needs_majority = !op.is_read() || read_level != ReadLevel::Stale;
-                let if_broken_off = match op.is_read() {
-                    true => Retry::Safe,
-                    false => Retry::SameSequence,
-                };
-                let call =
-                    Call { caller: admitted.caller, env: request.env, op, session, read_level, deadline, request_id };
-                // The gate reports and records the refusal of a caller who lacks the role.
-                let may_write = !call.op.is_read()
-                    && matches!(call.caller, Caller::Administrator { .. })
-                    && admitted.access.allows(Action::of_op(&call.op), Place::Environment(&call.env));
-                if may_write && dependents::needs_check(&call.op, way.triggers) {
-                    let check = || Box::pin(self.dependents.check(&*self.execute, &call));
-                    let checked = match &contact {
-                        Some(contact) => contact.unless_lost(Retry::Safe, check).await,
-                        None => check().await,
-                    };
-                    checked.map_err(|failure| match way.is_single {
-                        true => triggers::with_header_named(failure),
-                        false => failure,
-                    })?;
-                }
-                let gate = Gate::new(
-                    match may_write && way.triggers == Choice::Skip {
-                        true => Arc::new(WithoutTriggers(self.execute.clone())),
-                        false => self.execute.clone(),
-                    },
-                    self.transactions.clone(),
-                    Some(self.authenticator.operators().clone()),
-                    admitted.access,
-                    admitted.address,
-                );
-                let execute = || gate.execute(call);
-                let mut reply = match contact.filter(|_| needs_majority) {
-                    Some(contact) => contact.unless_lost(if_broken_off, execute).await?,
-                    None => execute().await?,
-                };
-                if let Some(page) = page {
-                    page.mark(&mut reply);
-                }
-                Ok(wire::replied(reply))
-            }
+        let gate = self.gate(admitted, may_write && way.triggers == Choice::Skip);
+        let execute = || gate.execute(call);
+        match contact {
+            Some(contact) if needs_majority => contact.unless_lost(if_broken_off, execute).await,
+            _ => execute().await,
+        }
+    }
+
+    fn gate(&self, admitted: &Admitted, skips_triggers: bool) -> Gate {
+        Gate::new(
+            match skips_triggers {
+                true => Arc::new(WithoutTriggers(self.execute.clone())),
+                false => self.execute.clone(),
+            },
+            self.transactions.clone(),
+            Some(self.authenticator.operators().clone()),
+            admitted.access.clone(),
+            admitted.address,
+        )
+    }
+
+    /// Completes when the node stops.
+    fn stopped(&self) -> impl Future<Output = ()> + Send + use<> {
+        let mut stopping = self.stopping.clone();
+        async move {
+            // A closed channel also means that the node is stopping.
+            let _ = stopping.wait_for(|stopping| *stopping).await;
         }
     }
 }
@@ -231,12 +276,7 @@ impl Data for DataService {
             .take_while(|frame| std::future::ready(frame.is_ok()))
             .filter_map(|frame| std::future::ready(frame.ok().map(|frame| frame.requests)));
         let service = self.clone();
-        let mut stopping = self.stopping.clone();
-        let stop = async move {
-            // A closed channel also means that the node is stopping.
-            let _ = stopping.wait_for(|stopping| *stopping).await;
-        };
-        let answers = serve(frames, self.limits, wire::size_of, stop, move |request| {
+        let answers = serve(frames, self.limits, wire::size_of, self.stopped(), move |request| {
             service.clone().answer(admitted.clone(), request, way)
         });
         // Clients wait for the response headers before they send anything, and nginx holds headers back until a frame follows.

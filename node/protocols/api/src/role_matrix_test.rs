@@ -252,6 +252,7 @@ async fn the_gate_holds_every_operation_to_the_role() {
                         }))),
                         caller: administrator_ann(),
                         env: env.to_owned(),
+                        session: None,
                         deadline: Instant::now() + Duration::from_secs(5),
                         request_id: "r".into(),
                     })
@@ -397,6 +398,7 @@ async fn the_gate_tells_the_log_of_the_environment_and_of_refusals_that_of_the_c
         step: Step::Run(Op::Remove { collection: "twice".into(), filter: RawDocumentBuf::new(), multi: true }),
         caller: administrator_ann(),
         env: ENV.to_owned(),
+        session: None,
         deadline: Instant::now() + Duration::from_secs(5),
         request_id: "r".into(),
     };

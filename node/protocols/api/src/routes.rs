@@ -44,7 +44,9 @@ pub struct GrpcServices {
 impl GrpcServices {
     /// Routes that serve them, and the gRPC routes `others`, as gRPC and as JSON.
     pub fn into_routes(self, others: axum::Router) -> anyhow::Result<axum::Router> {
-        let data = Routes::new(self.data.bulk_server()).add_service(self.data.into_server());
+        let data = Routes::new(self.data.bulk_server())
+            .add_service(self.data.documents_server())
+            .add_service(self.data.into_server());
         let routes = self.cluster.mount(data);
         let purge = self.storage.purge_server(self.backups.cluster.clone());
         let services = self

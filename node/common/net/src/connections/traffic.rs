@@ -17,7 +17,7 @@ use tonic::transport::server::{Connected, TcpConnectInfo};
 use yunbase_base::traffic::Kind;
 
 /// Path prefixes and their kinds; the first match counts.
-const PATHS: [(&str, Kind); 19] = [
+const PATHS: &[(&str, Kind)] = &[
     ("/web", Kind::Database),
     ("/admin", Kind::Database),
     ("/storage/", Kind::Files),
@@ -30,6 +30,7 @@ const PATHS: [(&str, Kind); 19] = [
     ("/tcb/invokecloudfunction", Kind::Functions),
     ("/yunbase.v1.Data/Watch", Kind::Realtime),
     ("/yunbase.v1.Data/", Kind::Database),
+    ("/yunbase.v1.Documents/", Kind::Database),
     ("/yunbase.v1.Storage/", Kind::Files),
     ("/yunbase.v1.Functions/Invoke", Kind::Functions),
     ("/yunbase.v1.Backup", Kind::Backup),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bson::{Document, doc};
-use yunbase_base::call::{Caller, Failure};
+use yunbase_base::call::{Caller, Failure, SessionSequence};
 use yunbase_base::collections::SESSIONS;
 use yunbase_base::transact::{Step, TransactionCall};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
@@ -13,6 +13,7 @@ use yunbase_rules::testing::{ENV, count, find, found, insert, raw, remove, set, 
 
 use crate::transactions::{CONFLICT, NOT_EXIST};
 use crate::user::tests::{Pair, Side, as_admin, call, pair};
+use crate::{OpenSessions as _, RouterHandle};
 
 fn administrator() -> Caller {
     Caller::Administrator { key_id: "AK".into() }
@@ -27,12 +28,13 @@ struct Begun<'p> {
     through: &'p Side,
     caller: Caller,
     id: String,
+    session: Option<SessionSequence>,
 }
 
 impl<'p> Begun<'p> {
     fn new(pair: &'p Pair, caller: Caller) -> Self {
         let id = pair.near.router.begin_transaction(ENV, &caller);
-        Self { through: &pair.far, caller, id: id.expect("begun") }
+        Self { through: &pair.far, caller, id: id.expect("begun"), session: None }
     }
 
     async fn step_as(&self, caller: &Caller, step: Step) -> Result<OpReply, Failure> {
@@ -41,6 +43,7 @@ impl<'p> Begun<'p> {
             step,
             caller: caller.clone(),
             env: ENV.into(),
+            session: self.session,
             deadline: Instant::now() + Duration::from_secs(10),
             request_id: "r1".into(),
         };
@@ -294,6 +297,31 @@ async fn a_transaction_is_nobody_elses() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_commit_in_a_session_has_one_outcome_wherever_it_is_repeated() {
+    let pair = world(doc! {}).await;
+    let deadline = Instant::now() + Duration::from_secs(60);
+    let opening = RouterHandle(pair.near.router.clone()).open_session(ENV.to_owned(), deadline);
+    let (session, _) = opening.await.expect("a session");
+    let counting = async |sequence: u64| {
+        let session = Some(SessionSequence { session, sequence });
+        let own = Begun { through: &pair.near, session, ..Begun::new(&pair, administrator()) };
+        own.run(update("c", doc! { "_id": "m" }, doc! { "$inc": { "n": 1 } })).await.expect("updated");
+        // The same transaction as another node sees it after the failure of its own.
+        let orphan = Begun { through: &pair.far, caller: administrator(), id: "63-gone".to_owned(), session };
+        (own, orphan)
+    };
+    let (own, orphan) = counting(1).await;
+    for repeated in [&own, &own, &orphan] {
+        assert_eq!(repeated.commit().await, Ok(OpReply::Done));
+    }
+    // The repetition overtakes the commit, which must then have no effect.
+    let (own, orphan) = counting(2).await;
+    orphan.lost().await;
+    own.lost().await;
+    assert_eq!(all(&pair).await[0].get_i32("n").ok(), Some(2));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn nothing_appears_behind_a_query() {
     let pair = world(doc! {}).await;
     let sees_two = async || {
@@ -352,6 +380,7 @@ async fn n_of(transaction: &Begun<'_>, id: &str) -> i32 {
 async fn a_node_without_a_replica_keeps_snapshots_and_takes_turns_at_the_leader() {
     let pair = world(doc! {}).await;
     let begin = |caller: Caller| Begun {
+        session: None,
         through: &pair.far,
         id: pair.far.router.begin_transaction(ENV, &caller).expect("begun"),
         caller,

@@ -2,7 +2,7 @@
 
 use bson::{RawDocumentBuf, rawdoc};
 use bytes::Bytes;
-use yunbase_base::call::{Failure, ReadLevel, Retry};
+use yunbase_base::call::{Failure, ReadLevel, Retry, SessionSequence};
 use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::failure_kind::FailureKind;
@@ -139,6 +139,26 @@ fn update(op: proto::Update) -> Result<UpdateOp, Failure> {
     })
 }
 
+/// Reads an operation on documents that is part of a bulk write or a transaction. For `is_single`, see [`check_explicit`].
+pub(super) fn decode_part(op: proto::request::Op, is_single: bool) -> Result<Op, Failure> {
+    if is_single {
+        check_explicit(&op)?;
+    }
+    match decode_op(op)? {
+        DecodedOp::Op(op) => Ok(op),
+        DecodedOp::OpenSession => Err(no_operation()),
+    }
+}
+
+/// The exactly-once name of a write, if the caller has a session.
+pub(super) fn session(session: u64, sequence: u64) -> Option<SessionSequence> {
+    (session != 0).then_some(SessionSequence { session, sequence })
+}
+
+pub(super) fn no_operation() -> Failure {
+    Failure::new(ErrorCode::InvalidAction, "the request specifies no operation that this node supports", Retry::Never)
+}
+
 fn missing(member: &str) -> Failure {
     Failure::new(ErrorCode::InvalidParam, format!("`{member}` is missing"), Retry::Never)
 }
@@ -222,22 +242,26 @@ pub(super) fn replied(reply: OpReply) -> proto::response::Result {
     }
 }
 
-/// Encodes a failure.
+/// Encodes a failure as the result of a request.
 pub(super) fn failed(failure: Failure, request_id: String) -> proto::response::Result {
+    proto::response::Result::Failure(encode_failure(failure, request_id))
+}
+
+pub(super) fn encode_failure(failure: Failure, request_id: String) -> proto::Failure {
     let retry = match failure.retry {
         Retry::Never => proto::Retry::Never,
         Retry::Safe => proto::Retry::Safe,
         Retry::SameSequence => proto::Retry::SameSequence,
     };
     let kind = failure.kind().map(FailureKind::to_json);
-    proto::response::Result::Failure(proto::Failure {
+    proto::Failure {
         code: failure.code.into_owned(),
         message: failure.message,
         request_id,
         retry: retry.into(),
         hint: String::new(),
         kind,
-    })
+    }
 }
 
 fn bytes(document: RawDocumentBuf) -> Bytes {

@@ -30,6 +30,7 @@ pub(super) async fn step(context: &CallContext<'_>, id: &str, step: Step) -> Res
         step,
         caller: context.caller.clone(),
         env: context.env.clone(),
+        session: None,
         deadline: context.deadline,
         request_id: context.request_id.to_owned(),
     };
