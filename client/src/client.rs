@@ -24,6 +24,7 @@ use crate::proto::{OpenSession, ReadLevel, Remove, Request, Update, response};
 use crate::retry::{self, Attempt, Class, Next};
 use crate::session::{Session, SessionSlot, Ticket};
 use crate::storage::{Parameters, Storage};
+use crate::transaction::OpenTransaction;
 
 /// Handle to one environment of a cluster. See the crate's front page.
 #[derive(Clone)]
@@ -34,6 +35,8 @@ pub struct Client {
     read_level: ReadLevel,
     /// The number that the requests of one operation share.
     operation: Option<u64>,
+    /// The transaction that the operations of this handle belong to.
+    transaction: Option<Arc<OpenTransaction>>,
 }
 
 /// State shared across environments.
@@ -53,22 +56,22 @@ pub(crate) struct Core {
 }
 
 /// Per-environment shared state.
-struct Scope {
+pub(crate) struct Scope {
     env: String,
-    session: SessionSlot,
+    pub(crate) session: SessionSlot,
     /// Where this environment's writes go first.
-    leader: Leader,
+    pub(crate) leader: Leader,
 }
 
 /// Retry state of a request.
 #[derive(Default)]
-struct Progress {
+pub(crate) struct Progress {
     /// An attempt is in flight.
-    sent: bool,
+    pub(crate) sent: bool,
     /// An earlier attempt may have taken effect.
     ambiguous: bool,
     /// Why the last attempt failed.
-    last: Option<Error>,
+    pub(crate) last: Option<Error>,
 }
 
 /// Why a request ended without a result.
@@ -105,7 +108,7 @@ impl Core {
         }
     }
 
-    async fn admit(&self, request_bytes: usize) -> Option<OwnedSemaphorePermit> {
+    pub(crate) async fn admit(&self, request_bytes: usize) -> Option<OwnedSemaphorePermit> {
         let units = 1 + (request_bytes / IN_FLIGHT_UNIT_BYTES) as u32;
         // The semaphore is never closed. If it were, the request would bypass the limit.
         self.in_flight.clone().acquire_many_owned(units.min(IN_FLIGHT_MAX)).await.ok()
@@ -127,7 +130,7 @@ impl Core {
     }
 
     /// Chooses the endpoint of the next attempt. Writes go to the leader if it is known and reachable.
-    fn choose(&self, class: Class, leader: &Leader) -> usize {
+    pub(crate) fn choose(&self, class: Class, leader: &Leader) -> usize {
         leader
             .endpoint()
             .filter(|endpoint| class == Class::Sequenced && self.endpoints.is_available(*endpoint))
@@ -201,7 +204,7 @@ impl Core {
 }
 
 /// The deadline sent to the node, shortened so that its response arrives in time.
-fn node_deadline_ms(deadline: Instant) -> u32 {
+pub(crate) fn node_deadline_ms(deadline: Instant) -> u32 {
     let left = deadline.saturating_duration_since(Instant::now());
     let left = left.saturating_sub((left / 10).min(DEADLINE_MARGIN_MAX));
     u32::try_from(left.as_millis()).unwrap_or(u32::MAX).max(1)
@@ -215,7 +218,8 @@ impl Client {
 
     pub(crate) fn new(core: Core, env: String, deadline: Duration) -> Self {
         let scope = Arc::new(Scope { env, session: SessionSlot::default(), leader: Leader::default() });
-        Self { core: Arc::new(core), scope, deadline, read_level: ReadLevel::Linearizable, operation: None }
+        let read_level = ReadLevel::Linearizable;
+        Self { core: Arc::new(core), scope, deadline, read_level, operation: None, transaction: None }
     }
 
     /// The environment this handle acts on.
@@ -227,6 +231,7 @@ impl Client {
     pub fn with_env(&self, env: impl Into<String>) -> Self {
         Self {
             scope: Arc::new(Scope { env: env.into(), session: SessionSlot::default(), leader: Leader::default() }),
+            transaction: None,
             ..self.clone()
         }
     }
@@ -263,6 +268,24 @@ impl Client {
 
     pub(crate) fn core(&self) -> &Core {
         &self.core
+    }
+
+    pub(crate) fn scope(&self) -> &Scope {
+        &self.scope
+    }
+
+    /// A handle whose database operations belong to `transaction`.
+    pub(crate) fn inside(&self, transaction: Arc<OpenTransaction>) -> Self {
+        Self { transaction: Some(transaction), ..self.clone() }
+    }
+
+    pub(crate) fn is_in_transaction(&self) -> bool {
+        self.transaction.is_some()
+    }
+
+    /// A handle whose writes are one operation in the history: the one that this handle has, or else a new one.
+    pub(crate) fn as_one_operation(&self) -> Self {
+        if self.operation.is_some() { self.clone() } else { self.with_new_operation() }
     }
 
     pub(crate) fn deadline(&self) -> Duration {
@@ -304,6 +327,9 @@ impl Client {
     /// Reads are retried freely. Other operations keep one sequence number of the client's session across retries, so
     /// they take effect only once.
     pub async fn execute(&self, op: Op) -> Result<response::Result> {
+        if let Some(transaction) = &self.transaction {
+            return Box::pin(transaction.step(self, op)).await;
+        }
         let deadline = Instant::now() + self.deadline;
         let sequenced = !is_read(&op);
         let mut request = self.request(op);
@@ -336,6 +362,11 @@ impl Client {
     }
 
     fn request(&self, op: Op) -> Request {
+        Request { op: Some(op), ..self.envelope() }
+    }
+
+    /// A request without its operation.
+    pub(crate) fn envelope(&self) -> Request {
         let number = self.core.requests.fetch_add(1, Ordering::Relaxed);
         let prefix = self.core.request_prefix;
         Request {
@@ -346,7 +377,6 @@ impl Client {
                 Some(operation) => format!("{prefix:08x}-{operation:x}#{number:x}"),
                 None => format!("{prefix:08x}-{number:x}"),
             },
-            op: Some(op),
             ..Request::default()
         }
     }
@@ -370,7 +400,7 @@ impl Client {
         })
     }
 
-    fn deadline_error(&self, progress: &Progress) -> Error {
+    pub(crate) fn deadline_error(&self, progress: &Progress) -> Error {
         match &progress.last {
             // No attempt is in flight, so report the last failure rather than a timeout.
             Some(last) if !progress.sent => {
@@ -390,7 +420,7 @@ impl Client {
         Ok(self.session(deadline).await?.ticket().await)
     }
 
-    async fn session(&self, deadline: Instant) -> Result<Arc<Session>> {
+    pub(crate) async fn session(&self, deadline: Instant) -> Result<Arc<Session>> {
         if let Some(session) = self.scope.session.current() {
             return Ok(session);
         }

@@ -21,6 +21,7 @@ use crate::limits::{
     NEXT_ENDPOINT_DELAY, Options, RECONNECT_MAX, RECONNECT_MIN, WINDOW_BYTES,
 };
 use crate::link::{Link, LinkError};
+use crate::proto::DocumentsRequest;
 use crate::tls::{self, causes};
 use crate::transport;
 
@@ -38,6 +39,8 @@ pub(crate) struct Endpoint {
     state: Mutex<State>,
     /// Held by the one caller that connects.
     connecting: tokio::sync::Mutex<()>,
+    /// The stream for transactions and bulk writes. Locked while it is opened.
+    documents: tokio::sync::Mutex<Option<Arc<Link<DocumentsRequest>>>>,
     /// The connection for files.
     files: OnceCell<Channel>,
     /// Whether the node has responded on that connection since its last failure.
@@ -84,6 +87,7 @@ impl Endpoint {
             triggers: Triggers::default(),
             state: Mutex::new(State::default()),
             connecting: tokio::sync::Mutex::new(()),
+            documents: tokio::sync::Mutex::new(None),
             files: OnceCell::new(),
             has_responded: AtomicBool::new(false),
         })
@@ -156,6 +160,30 @@ impl Endpoint {
         let responds = is_ready && channel.call(request).await.is_ok();
         self.has_responded.store(responds, Ordering::Relaxed);
         responds
+    }
+
+    /// The stream of the `Documents` service, on the connection of [`Self::link`].
+    pub(crate) async fn documents(
+        &self,
+        credentials: Option<&Credentials>,
+    ) -> Result<Arc<Link<DocumentsRequest>>, LinkError> {
+        let mut current = self.documents.lock().await;
+        if let Some(link) = current.as_ref().filter(|link| link.is_live()) {
+            return Ok(link.clone());
+        }
+        let channel = self.link(credentials).await?.channel.clone();
+        let opening = Link::<DocumentsRequest>::open(channel, credentials, self.triggers);
+        let link = match tokio::time::timeout(self.connect_timeout, opening).await {
+            Ok(Ok(link)) => Arc::new(link),
+            Ok(Err(LinkError::Broken(text))) => {
+                let reason = "cannot open a stream of the Documents service, which release 0.6.0 lacks";
+                return Err(LinkError::Broken(format!("{}: {reason}: {text}", self.uri)));
+            }
+            Ok(Err(refused)) => return Err(refused),
+            Err(_) => return Err(LinkError::Broken(format!("{}: connection timed out", self.uri))),
+        };
+        *current = Some(link.clone());
+        Ok(link)
     }
 
     /// The live connection, made now if there is none.

@@ -177,6 +177,11 @@ impl Error {
     pub fn is_partial(&self) -> bool {
         self.code == "DATABASE_PARTIAL_WRITE"
     }
+
+    /// Whether a transaction was not committed because of a concurrent write or a failed node. Running it again can succeed.
+    pub fn is_conflict(&self) -> bool {
+        self.code == "DATABASE_TRANSACTION_CONFLICT"
+    }
 }
 
 impl fmt::Display for Error {

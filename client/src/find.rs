@@ -190,6 +190,11 @@ impl<T> Find<T> {
         !self.sort.is_empty() || has_near(&self.filter.0)
     }
 
+    /// A transaction has no positions to continue from, so it reads a result in one piece.
+    fn page_size(&self) -> u64 {
+        if self.client.is_in_transaction() { u64::MAX } else { self.page_documents }
+    }
+
     async fn raw_page(&self, page: u64) -> Result<proto::Found> {
         // In a request, 0 means no limit.
         if self.limit == Some(0) {
@@ -203,7 +208,7 @@ impl<T> Find<T> {
 
     /// One page of documents as BSON: as many as [`limit`](Self::limit) and the size of a page allow.
     pub async fn page_raw(&self) -> Result<Page<Bytes>> {
-        let proto::Found { documents, next } = self.raw_page(self.page_documents).await?;
+        let proto::Found { documents, next } = self.raw_page(self.page_size()).await?;
         Ok(Page { documents, next })
     }
 
@@ -226,7 +231,7 @@ impl<T> Find<T> {
 impl<T: DeserializeOwned> Find<T> {
     /// One page: as many documents as [`limit`](Self::limit) and the size of a page allow.
     pub async fn page(&self) -> Result<Page<T>> {
-        let found = self.raw_page(self.page_documents).await?;
+        let found = self.raw_page(self.page_size()).await?;
         let documents = found.documents.iter().map(|document| wire::to_value(document)).collect::<Result<_>>()?;
         Ok(Page { documents, next: found.next })
     }
@@ -299,7 +304,7 @@ impl<T> PageReader<T> {
             self.page = page.unwrap_or_default().into();
             return Ok(());
         }
-        let found = self.find.raw_page(self.find.page_documents).await?;
+        let found = self.find.raw_page(self.find.page_size()).await?;
         let count = found.documents.len() as u64;
         let limit = self.find.limit.map(|limit| limit.saturating_sub(count));
         // Stop if the position does not advance, or this loops forever.

@@ -7,33 +7,32 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use futures::Stream;
-use prost::Message;
 use tokio::sync::mpsc;
 
 use crate::limits::{FRAME_BYTES_MAX, FRAME_REQUESTS_MAX};
-use crate::proto::{Request, RequestFrame};
+use crate::link::Multiplexed;
 
 /// The outgoing half of a connection: an endless stream of frames, pulled by the transport.
-pub(crate) struct Frames {
-    queue: mpsc::Receiver<Request>,
-    gathered: Vec<Request>,
+pub(crate) struct Frames<R> {
+    queue: mpsc::Receiver<R>,
+    gathered: Vec<R>,
     /// Dequeued, but too large for the previous frame.
-    held: Option<Request>,
+    held: Option<R>,
     yielded: bool,
     /// The last frame had several requests, so callers are concurrent.
     is_concurrent: bool,
 }
 
-impl Frames {
-    pub(crate) fn new(queue: mpsc::Receiver<Request>) -> Self {
+impl<R> Frames<R> {
+    pub(crate) fn new(queue: mpsc::Receiver<R>) -> Self {
         Self { queue, gathered: Vec::new(), held: None, yielded: false, is_concurrent: false }
     }
 }
 
-impl Stream for Frames {
-    type Item = RequestFrame;
+impl<R: Multiplexed> Stream for Frames<R> {
+    type Item = R::Frame;
 
-    fn poll_next(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<RequestFrame>> {
+    fn poll_next(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<R::Frame>> {
         let this = self.get_mut();
         if this.held.is_none() && this.queue.is_empty() {
             this.yielded = false;
@@ -70,7 +69,7 @@ impl Stream for Frames {
             return Poll::Pending;
         }
         this.is_concurrent = this.gathered.len() > 1;
-        Poll::Ready(Some(RequestFrame { requests: std::mem::take(&mut this.gathered) }))
+        Poll::Ready(Some(R::frame(std::mem::take(&mut this.gathered))))
     }
 }
 
@@ -79,7 +78,7 @@ mod tests {
     use futures::StreamExt;
 
     use super::*;
-    use crate::proto::{Insert, request};
+    use crate::proto::{Insert, Request, request};
 
     fn request(id: u64, document_bytes: usize) -> Request {
         let insert = Insert { collection: "c".into(), documents: vec![vec![0; document_bytes].into()] };

@@ -52,6 +52,8 @@
 //! | `transport` | the choice between HTTP/2 and a tunnel through an HTTP/1.1 proxy |
 //! | `link`, `frames` | the multiplexed stream and request batching |
 //! | `collection`, `find`, `aggregate`, `catalog`, `filter`, `update`, `wire` | the typed API |
+//! | `transaction`, `bulk_write`, `distinct` | the typed API of the `Documents` service |
+//! | `documents` | the retry loop for that service |
 //! | `call`, `decision` | the retry loop and policy for storage and function requests |
 //! | `functions` | cloud functions: deploying, calling, logs |
 //! | `sites` | the static site: deploying, versions, rollback |
@@ -63,6 +65,7 @@
 
 mod aggregate;
 mod builder;
+mod bulk_write;
 mod call;
 mod catalog;
 mod client;
@@ -70,6 +73,8 @@ mod collection;
 mod cursor;
 mod decision;
 mod dev_json;
+mod distinct;
+mod documents;
 mod endpoint;
 mod error;
 pub mod filter;
@@ -87,6 +92,7 @@ pub mod storage;
 #[doc(hidden)]
 pub mod testing;
 pub mod tls;
+mod transaction;
 #[doc(hidden)]
 pub mod transport;
 pub mod update;
@@ -94,6 +100,7 @@ mod wire;
 
 pub use crate::aggregate::Aggregate;
 pub use crate::builder::{ClientBuilder, Triggers};
+pub use crate::bulk_write::{Write, Written};
 pub use crate::catalog::Index;
 pub use crate::client::Client;
 pub use crate::collection::{Collection, Updated};
@@ -106,6 +113,7 @@ pub use crate::limits::Options;
 pub use crate::proto::ReadLevel;
 pub use crate::sites::Sites;
 pub use crate::storage::Storage;
+pub use crate::transaction::Transaction;
 pub use bson;
 #[doc(hidden)]
 pub use yunbase_protocol::level5;

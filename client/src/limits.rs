@@ -50,6 +50,12 @@ pub(crate) const SESSION_WINDOW_MAX: u64 = 65_536;
 /// timeout. At most a tenth of the time left.
 pub(crate) const DEADLINE_MARGIN_MAX: Duration = Duration::from_millis(100);
 
+/// Maximum writes in one request of a bulk write: half a session's window, so that other writes can go on meanwhile.
+pub(crate) const BULK_ITEMS_MAX: usize = 500;
+
+/// Size of one request of a bulk write, unless a single write is larger.
+pub(crate) const BULK_BYTES_MAX: usize = 4 << 20;
+
 /// Page size of a streamed find, in documents.
 pub(crate) const PAGE_DOCUMENTS: u64 = 1000;
 

@@ -100,6 +100,17 @@ impl Session {
             moved.await;
         }
     }
+
+    /// Allocates between one and `count` sequence numbers. It waits only for the first, which then keeps the window from moving.
+    pub(crate) async fn tickets(self: Arc<Self>, count: usize) -> Vec<Ticket> {
+        let mut tickets = vec![self.clone().ticket().await];
+        while tickets.len() < count {
+            let taken = self.state().window.take();
+            let Some(sequence) = taken else { break };
+            tickets.push(Ticket { sequence, session: self.clone() });
+        }
+        tickets
+    }
 }
 
 /// A reserved sequence number. It must not be sent again after this is dropped.
@@ -205,6 +216,14 @@ mod tests {
         }
         sequences.sort_unstable();
         assert_eq!(sequences, (1..=100).collect::<Vec<_>>());
+    }
+
+    #[tokio::test]
+    async fn several_tickets_are_limited_to_the_free_part_of_the_window() {
+        let session = Arc::new(Session::new(7, 4));
+        let first = session.clone().ticket().await;
+        let more = session.tickets(10).await;
+        assert_eq!((first.sequence, Vec::from_iter(more.iter().map(|ticket| ticket.sequence))), (1, vec![2, 3, 4]));
     }
 
     #[test]

@@ -7,6 +7,7 @@ mod s3_client;
 mod t10_serve;
 mod t15_console;
 mod t20_cities;
+mod t22_sdk;
 mod t25_movement;
 mod t30_cluster;
 mod t35_removal;

@@ -1,0 +1,127 @@
+//! The Rust SDK against real nodes: its examples, transactions and bulk writes.
+
+// Each `main` only connects and calls `run`.
+#[allow(dead_code)]
+#[path = "../../../client/examples/bulk_upsert.rs"]
+mod bulk_upsert;
+#[allow(dead_code)]
+#[path = "../../../client/examples/transfer.rs"]
+mod transfer;
+
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
+use std::time::Duration;
+
+use bson::{Document, doc};
+use futures::future::join_all;
+use yunbase_client::filter::{all, eq, id};
+use yunbase_client::update::inc;
+use yunbase_client::{Client, Error, Updated, Write, Written};
+
+use crate::cluster::Cluster;
+
+const DEADLINE: Duration = Duration::from_secs(60);
+
+async fn check_bulk_writes(client: &Client) {
+    let items = client.collection::<Document>("items");
+    let inserts = (0..1200).map(|number| Write::insert_one(&doc! { "_id": number, "n": number }));
+    let inserted: Vec<Written> = items.bulk_write(inserts).await.into_iter().map(Result::unwrap).collect();
+    assert!(inserted.into_iter().eq((0..1200_i32).map(|number| Written::Inserted(number.into()))));
+    assert_eq!(items.distinct::<i32>("n", all()).await.unwrap(), Vec::from_iter(0..1200));
+
+    // Writes to one document keep their order, and a refusal stops nothing.
+    let writes = [
+        Write::upsert(eq("sku", "a"), inc("n", 1)),
+        Write::upsert(eq("sku", "a"), inc("n", 1)),
+        Write::insert_one(&doc! { "_id": 7 }),
+        Write::delete_one(doc! { "sku": "a", "n": 2 }),
+    ];
+    let results = items.bulk_write(writes).await;
+    assert!(matches!(results[0], Ok(Written::Updated(Updated { upserted_id: Some(_), .. }))), "{results:?}");
+    assert!(matches!(results[1], Ok(Written::Updated(Updated { modified: 1, .. }))), "{results:?}");
+    assert_eq!(results[2].as_ref().unwrap_err().code(), "DATABASE_DUPLICATE_WRITE");
+    assert_eq!(results[3].as_ref().unwrap(), &Written::Deleted(1));
+}
+
+/// Needs the 1,200 documents of `check_bulk_writes`.
+async fn check_transactions(client: &Client) {
+    // Another write gets between the read and the commit of the first run.
+    let runs = &AtomicI32::new(0);
+    let doubling = client.transaction(|transaction| async move {
+        let items = transaction.collection::<Document>("items");
+        let n = items.get(1).await?.unwrap().get_i32("n").unwrap();
+        if runs.fetch_add(1, Ordering::Relaxed) == 0 {
+            client.collection::<Document>("items").update_one(id(1), inc("n", 10)).await?;
+        }
+        items.put(1, &doc! { "n": 2 * n }).await?;
+        Ok::<_, Error>(2 * n)
+    });
+    assert_eq!((doubling.await.unwrap(), runs.load(Ordering::Relaxed)), (22, 2));
+
+    // A result is whole or refused, and a refusal leaves the transaction open.
+    let reading = client.transaction(|transaction| async move {
+        let items = transaction.collection::<Document>("items");
+        for query in [items.find(all()), items.find(all()).sort_by("n")] {
+            assert_eq!(query.all().await.unwrap_err().code(), "EXCEED_REQUEST_LIMIT");
+        }
+        assert_eq!(items.count(all()).await.unwrap_err().code(), "INVALID_PARAM");
+        assert_eq!(items.find(all()).limit(20).page_documents(7).all().await?.len(), 20);
+        Ok::<_, Error>(items)
+    });
+    let leaked = reading.await.unwrap();
+    assert_eq!(leaked.delete_one(id(1)).await.unwrap_err().code(), "INVALID_PARAM");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn t22_examples_transactions_and_bulk_writes_give_the_right_results() {
+    let cluster = Cluster::start(1, 20_800);
+    let client = cluster.client(0, DEADLINE).await;
+    transfer::run(&client).await.unwrap();
+    bulk_upsert::run(&client).await.unwrap();
+    client.create_collection("items").await.unwrap();
+    check_bulk_writes(&client).await;
+    check_transactions(&client).await;
+}
+
+/// Steps: clients count in transactions and bulk writes while the leader is killed; none fails, and each has counted once.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn t23_commits_and_bulk_writes_apply_once_when_the_leader_dies() {
+    let cluster = Cluster::start(3, 20_900);
+    let client = &cluster.client(0, DEADLINE).await;
+    client.create_collection("counters").await.unwrap();
+    let counters = &client.collection::<Document>("counters");
+    let (steps, stop) = (&AtomicI32::new(0), &AtomicBool::new(false));
+    let counting = (0..8).map(|number| async move {
+        let mut count = 0;
+        while !stop.load(Ordering::Relaxed) {
+            if number % 2 == 0 {
+                let counted = client.transaction(|transaction| async move {
+                    transaction.collection::<Document>("counters").upsert(id(number), inc("n", 1)).await
+                });
+                counted.await.unwrap();
+                count += 1;
+            } else {
+                for result in counters.bulk_write([1, 2].map(|n| Write::upsert(id(number), inc("n", n)))).await {
+                    result.unwrap();
+                }
+                count += 3;
+            }
+            steps.fetch_add(1, Ordering::Relaxed);
+        }
+        doc! { "_id": number, "n": count }
+    });
+    let after_more_steps = || async move {
+        let wanted = steps.load(Ordering::Relaxed) + 100;
+        while steps.load(Ordering::Relaxed) < wanted {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    };
+    let leader = cluster.leader(1).unwrap();
+    let killing = async {
+        after_more_steps().await;
+        cluster.kill(leader);
+        after_more_steps().await;
+        stop.store(true, Ordering::Relaxed);
+    };
+    let (expected, ()) = tokio::join!(join_all(counting), killing);
+    assert_eq!(counters.find(all()).all().await.unwrap(), expected);
+}
