@@ -1,13 +1,14 @@
-//! `bank`: money moves between accounts in transactions; every read of all accounts finds the same total.
+//! `bank`: money moves between accounts in the Rust SDK's transactions; every read of all accounts finds the same total.
 
 use futures::future::BoxFuture;
 use rand::RngExt as _;
 use rand::rngs::StdRng;
-use serde_json::json;
 use yunbase_client::bson::{Document, doc};
+use yunbase_client::update::set;
+use yunbase_client::{Client, Error, filter};
 
 use super::{Place, Step, Workload};
-use crate::access::{Failed, Http, Outcome, Session, number};
+use crate::access::{Outcome, Session};
 use crate::check::{Checker, bank};
 use crate::history::Value;
 
@@ -24,39 +25,48 @@ fn id(account: i64) -> String {
 }
 
 /// All accounts by one query of one transaction.
-async fn read(http: &Http) -> Result<Value, Failed> {
-    let transaction = http.begin().await?;
-    let accounts = transaction.find(COLLECTION, &json!({})).await?;
-    transaction.commit().await?;
-    let balance = |account: &serde_json::Value| {
-        let name = account["_id"].as_str()?.strip_prefix('a')?;
-        Some(Value::ints([name.parse().ok()?, number(&account["money"])?]))
+async fn read(client: &Client) -> Result<Value, Error> {
+    let reading =
+        client.transaction(|transaction| transaction.collection::<Document>(COLLECTION).find(filter::all()).all());
+    let accounts = reading.await?;
+    let balance = |account: &Document| {
+        let name = account.get_str("_id").ok()?.strip_prefix('a')?;
+        Some(Value::ints([name.parse().ok()?, account.get_i64("money").ok()?]))
     };
     let mut balances: Vec<_> = accounts.iter().filter_map(balance).collect();
     balances.sort();
     Ok(Value::List(balances))
 }
 
-/// Moves `amount`; `None` when there is not so much.
-async fn transfer(http: &Http, from: i64, to: i64, amount: i64) -> Result<Option<()>, (Failed, bool)> {
-    let certain = |failed| (failed, true);
-    let transaction = http.begin().await.map_err(certain)?;
-    let mut money = [0; 2];
-    for (at, account) in [from, to].into_iter().enumerate() {
-        let found = transaction.get(COLLECTION, &id(account)).await.map_err(certain)?;
-        money[at] = number(&found.unwrap_or_default()["money"]).unwrap_or(0);
+/// Why money did not move.
+enum Stopped {
+    Overdrawn,
+    Failed(Error),
+}
+
+impl From<Error> for Stopped {
+    fn from(error: Error) -> Self {
+        Self::Failed(error)
     }
-    if money[0] < amount {
-        transaction.rollback().await;
-        return Ok(None);
-    }
-    for (account, money) in [(from, money[0] - amount), (to, money[1] + amount)] {
-        let update = json!({ "$set": { "money": money } });
-        let changed = transaction.upsert(COLLECTION, &id(account), update).await;
-        changed.map_err(certain)?;
-    }
-    let committed = transaction.commit().await;
-    committed.map(Some).map_err(|failed| (failed, false))
+}
+
+async fn transfer(client: &Client, from: i64, to: i64, amount: i64) -> Result<(), Stopped> {
+    let transferring = client.transaction(move |transaction| async move {
+        let accounts = transaction.collection::<Document>(COLLECTION);
+        let source = money(accounts.get(id(from)).await?);
+        let target = money(accounts.get(id(to)).await?);
+        if source < amount {
+            return Err(Stopped::Overdrawn);
+        }
+        accounts.upsert(filter::id(id(from)), set("money", source - amount)).await?;
+        accounts.upsert(filter::id(id(to)), set("money", target + amount)).await?;
+        Ok(())
+    });
+    transferring.await
+}
+
+fn money(account: Option<Document>) -> i64 {
+    account.and_then(|account| account.get_i64("money").ok()).unwrap_or(0)
 }
 
 impl Workload for Bank {
@@ -95,17 +105,16 @@ impl Workload for Bank {
     fn carry_out<'a>(&'a self, session: &'a Session, step: &'a Step) -> BoxFuture<'a, Outcome> {
         Box::pin(async move {
             if step.f == "read" {
-                return match read(&session.http).await {
+                return match read(&session.client).await {
                     Ok(balances) => Outcome::Ok(balances),
-                    Err(Failed::Refused(reason) | Failed::Unknown(reason)) => Outcome::Fail(reason),
+                    Err(error) => Outcome::Fail(error.to_string()),
                 };
             }
             let member = |name| step.value.get(name).and_then(Value::as_int).unwrap_or(0);
-            match transfer(&session.http, member("from"), member("to"), member("amount")).await {
-                Ok(Some(())) => Outcome::Ok(step.value.clone()),
-                Ok(None) => Outcome::Fail("there is not so much on the account".into()),
-                Err((failed, false)) => Outcome::of_failed(failed),
-                Err((Failed::Refused(reason) | Failed::Unknown(reason), true)) => Outcome::Fail(reason),
+            match transfer(&session.client, member("from"), member("to"), member("amount")).await {
+                Ok(()) => Outcome::Ok(step.value.clone()),
+                Err(Stopped::Overdrawn) => Outcome::Fail("there is not so much on the account".into()),
+                Err(Stopped::Failed(error)) => Outcome::of_error(&error),
             }
         })
     }
