@@ -8,6 +8,7 @@
 #[macro_use(eprintln)]
 extern crate yunbase_cli;
 
+mod documents;
 mod files;
 mod invoke;
 mod keys;
@@ -37,7 +38,7 @@ const FILE_CLIENTS_A_CONNECTION: usize = 8;
 /// Benchmark a cluster.
 #[derive(Debug, Args)]
 pub struct BenchCommand {
-    /// Workload: insert, read, query, ycsb-a, ycsb-b, ycsb-c, ycsb-f, txn, watch, file-put, file-get, small-files, invoke
+    /// Workload: insert, read, query, ycsb-a, ycsb-b, ycsb-c, ycsb-f, txn, sdk-txn, bulk-upsert, watch, file-put, file-get, small-files, invoke
     workload: String,
     #[command(flatten)]
     target: EnvironmentArgs,

@@ -94,7 +94,7 @@ impl Plan {
         let mut rng: SmallRng = rand::make_rng();
         let maker = Maker::new(self.workload, self.value_bytes, &mut rng);
         if self.records < self.workload.records_min() {
-            return Err(CliError::usage("workload txn requires --records of at least 2"));
+            return Err(CliError::usage(format!("workload {} requires --records of at least 2", self.workload.name())));
         }
         if self.workload.records_min() > 0 {
             self.fill(connections, collection, &maker).await?;
@@ -106,7 +106,10 @@ impl Plan {
             index_wait::built(&collection, &index.name()).await?;
         }
         let chooser = match self.workload {
-            Workload::Insert | Workload::Read | Workload::Query | Workload::Txn => Chooser::Uniform(self.records),
+            Workload::Insert | Workload::Read | Workload::Query | Workload::Txn | Workload::SdkTxn => {
+                Chooser::Uniform(self.records)
+            }
+            Workload::BulkUpsert => Chooser::Uniform(2 * self.records),
             _ => Chooser::Zipfian(Zipfian::new(self.records)),
         };
         let shared = Shared {
@@ -116,9 +119,8 @@ impl Plan {
             conflicts: AtomicU64::new(0),
             seen: connections.iter().map(|_| Mutex::new(histogram())).collect(),
         };
-        let is_transactional = self.workload == Workload::Txn;
         let transfers = (0..connections.len())
-            .filter(|_| is_transactional)
+            .filter(|_| self.workload == Workload::Txn)
             .map(|connection| Transfers::to(target, connection))
             .collect::<Result<Vec<_>, _>>()?;
         let context = std::sync::Arc::new((shared, maker, chooser));
@@ -156,7 +158,7 @@ impl Plan {
             shared.errors.load(Ordering::Relaxed),
         );
         self.add_extras(&mut report, before, after);
-        if is_transactional {
+        if matches!(self.workload, Workload::Txn | Workload::SdkTxn) {
             let conflicts = shared.conflicts.load(Ordering::Relaxed);
             report.extras.insert("conflicts".into(), json!(conflicts));
         }

@@ -8,8 +8,9 @@ use yunbase_cli::failure::CliError;
 use yunbase_client::bson::{Document, doc};
 use yunbase_client::proto::request::Op;
 use yunbase_client::proto::{self, response};
-use yunbase_client::{Client, Collection, Error};
+use yunbase_client::{Client, Collection, Error, Write, filter, update};
 
+use crate::documents;
 use crate::keys::{Chooser, key};
 use crate::transfer::Transfers;
 
@@ -35,12 +36,16 @@ pub enum Workload {
     YcsbC,
     /// YCSB F: half reads, half reads followed by an update.
     YcsbF,
-    /// Transactions that read two documents and change both.
+    /// Transactions over HTTP that read two documents and change both.
     Txn,
+    /// The same transactions through the Rust SDK.
+    SdkTxn,
+    /// Bulk writes of upserts by `_id`. At first, half of the documents exist.
+    BulkUpsert,
 }
 
 impl Workload {
-    const ALL: [(&'static str, Self); 8] = [
+    const ALL: [(&'static str, Self); 10] = [
         ("insert", Self::Insert),
         ("read", Self::Read),
         ("query", Self::Query),
@@ -49,6 +54,8 @@ impl Workload {
         ("ycsb-c", Self::YcsbC),
         ("ycsb-f", Self::YcsbF),
         ("txn", Self::Txn),
+        ("sdk-txn", Self::SdkTxn),
+        ("bulk-upsert", Self::BulkUpsert),
     ];
 
     /// The workload of this name.
@@ -73,7 +80,7 @@ impl Workload {
         match self {
             Self::Insert => 0,
             // From one to another.
-            Self::Txn => 2,
+            Self::Txn | Self::SdkTxn => 2,
             _ => 1,
         }
     }
@@ -84,13 +91,13 @@ impl Workload {
     }
 
     fn is_ycsb(self) -> bool {
-        !matches!(self, Self::Insert | Self::Read | Self::Query | Self::Txn)
+        matches!(self, Self::YcsbA | Self::YcsbB | Self::YcsbC | Self::YcsbF)
     }
 
     /// Percentage of steps that change something.
     fn write_percent(self) -> u32 {
         match self {
-            Self::Insert | Self::Txn => 100,
+            Self::Insert | Self::Txn | Self::SdkTxn | Self::BulkUpsert => 100,
             Self::YcsbA | Self::YcsbF => 50,
             Self::YcsbB => 5,
             Self::Read | Self::Query | Self::YcsbC => 0,
@@ -173,24 +180,27 @@ pub(super) struct Stepper<'a> {
     pub(super) maker: &'a Maker,
     pub(super) chooser: &'a Chooser,
     pub(super) rng: SmallRng,
-    /// For transactions.
+    /// For transactions over HTTP.
     pub(super) transfers: Option<Transfers>,
 }
 
 impl Stepper<'_> {
     /// Runs one operation of the workload. Returns the number of failed transaction attempts.
     pub(super) async fn step(&mut self) -> Result<u64, StepError> {
-        let Some(transfers) = &self.transfers else {
+        if !matches!(self.maker.workload, Workload::Txn | Workload::SdkTxn) {
             return self.plain_step().await.map(|()| 0);
-        };
+        }
         let from = self.chooser.choose(&mut self.rng);
         let to = match self.chooser.choose(&mut self.rng) {
             same if same == from => from.checked_sub(1).unwrap_or(1),
             other => other,
         };
         let amount = self.rng.random_range(1..100);
-        let name = self.collection.name();
-        transfers.step(name, (&key(from), &key(to)), amount).await
+        let (from, to) = (key(from), key(to));
+        match &self.transfers {
+            Some(transfers) => transfers.step(self.collection.name(), (&from, &to), amount).await,
+            None => Box::pin(documents::transfer(&self.collection, (&from, &to), amount)).await,
+        }
     }
 
     async fn plain_step(&mut self) -> Result<(), StepError> {
@@ -200,6 +210,14 @@ impl Stepper<'_> {
                 let id = format!("{:032x}", self.rng.random::<u128>());
                 let document = self.maker.document(&id, &mut self.rng);
                 Ok(self.collection.insert_raw(vec![document]).await.map(drop)?)
+            }
+            (Workload::BulkUpsert, _) => {
+                let mut writes = Vec::with_capacity(documents::UPSERTS);
+                for _ in 0..documents::UPSERTS {
+                    let id = key(self.chooser.choose(&mut self.rng));
+                    writes.push(Write::upsert(filter::id(id), update::set("value", self.maker.value(&mut self.rng))));
+                }
+                Box::pin(documents::write_all(&self.collection, writes)).await
             }
             (Workload::YcsbF, true) => {
                 let id = key(self.chooser.choose(&mut self.rng));
