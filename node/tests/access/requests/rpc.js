@@ -99,6 +99,8 @@ async function deletedEnvironment() {
 /** @type {(collection: string, images?: object[]) => Promise<object>} */
 const newRow = async (collection, images) => (await manage('Forms/SaveFormRow', { env, collection, values: { note: SECRET }, images })).row;
 
+const newTransaction = async () => (await manage('Documents/Execute', { env, step: { insert: { collection: 'ledger', documents: [{}] } } })).transaction;
+
 /** The operations of `Data/Execute`. @type {Record<string, Rpc>} */
 const operations = {
   open_session: {},
@@ -369,6 +371,21 @@ const ofCluster = {
   'Deletions/PurgeEnvironment': { prepare: deletedEnvironment, message: (name) => ({ name }) },
 
   'Doctor/Diagnose': {},
+
+  'Documents/Call': {
+    send: (caller) => grpc(caller, 'Documents/Call', field(1, field(2, env), field(11, field(1, 'orders'), field(2, 'note')))),
+    shows,
+    refusal: /PERMISSION_DENIED/,
+  },
+  'Documents/Execute': { message: { distinct: { collection: 'orders', path: 'note' } }, shows },
+  'Documents/Execute, a bulk write': { message: { bulkWrite: { items: [{ insert: { collection: 'ledger', documents: [{}] } }] } } },
+  'Documents/Execute, beginning a transaction': { message: { step: { find: { collection: 'orders' } } }, shows },
+  'Documents/Execute, a step': {
+    prepare: newTransaction,
+    message: (transaction) => ({ step: { transaction, remove: { collection: 'ledger', filter: { _id: 'absent' } } } }),
+  },
+  'Documents/Execute, a commit': { prepare: newTransaction, message: (transaction) => ({ commit: { transaction } }) },
+  'Documents/Execute, an abort': { prepare: newTransaction, message: (transaction) => ({ abort: { transaction } }) },
   'Forms/SetForm': { message: () => ({ form: shop.formOf() }) },
   'Insight/Series, of the cluster': {},
   'Insight/SlowQueries, of the cluster': {},
