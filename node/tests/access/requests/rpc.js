@@ -169,6 +169,21 @@ const ofEnvironment = {
   'Data/Call': { send: (caller) => grpc(caller, 'Data/Call', field(1, field(2, env), field(15, field(1, 'orders')))), shows, refusal: /PERMISSION_DENIED/ },
   'Data/Watch': { send: (caller) => rpcStream(caller, 'Data/Watch', { env, collection: 'orders' }, true), shows },
 
+  'Documents/Call': {
+    send: (caller) => grpc(caller, 'Documents/Call', field(1, field(2, env), field(11, field(1, 'orders'), field(2, 'note')))),
+    shows,
+    refusal: /PERMISSION_DENIED/,
+  },
+  'Documents/Execute': { message: { distinct: { collection: 'orders', path: 'note' } }, shows },
+  'Documents/Execute, a bulk write': { message: { bulkWrite: { items: [{ insert: { collection: 'ledger', documents: [{}] } }] } } },
+  'Documents/Execute, beginning a transaction': { message: { step: { find: { collection: 'orders' } } }, shows },
+  'Documents/Execute, a step': {
+    prepare: newTransaction,
+    message: (transaction) => ({ step: { transaction, remove: { collection: 'ledger', filter: { _id: 'absent' } } } }),
+  },
+  'Documents/Execute, a commit': { prepare: newTransaction, message: (transaction) => ({ commit: { transaction } }) },
+  'Documents/Execute, an abort': { prepare: newTransaction, message: (transaction) => ({ abort: { transaction } }) },
+
   'DeadLetters/ListDeadLetters': {},
   'DeadLetters/RetryDeadLetter': { message: { id: 'absent' } },
   'DeadLetters/DiscardDeadLetters': { message: { ids: ['absent'] } },
@@ -371,21 +386,6 @@ const ofCluster = {
   'Deletions/PurgeEnvironment': { prepare: deletedEnvironment, message: (name) => ({ name }) },
 
   'Doctor/Diagnose': {},
-
-  'Documents/Call': {
-    send: (caller) => grpc(caller, 'Documents/Call', field(1, field(2, env), field(11, field(1, 'orders'), field(2, 'note')))),
-    shows,
-    refusal: /PERMISSION_DENIED/,
-  },
-  'Documents/Execute': { message: { distinct: { collection: 'orders', path: 'note' } }, shows },
-  'Documents/Execute, a bulk write': { message: { bulkWrite: { items: [{ insert: { collection: 'ledger', documents: [{}] } }] } } },
-  'Documents/Execute, beginning a transaction': { message: { step: { find: { collection: 'orders' } } }, shows },
-  'Documents/Execute, a step': {
-    prepare: newTransaction,
-    message: (transaction) => ({ step: { transaction, remove: { collection: 'ledger', filter: { _id: 'absent' } } } }),
-  },
-  'Documents/Execute, a commit': { prepare: newTransaction, message: (transaction) => ({ commit: { transaction } }) },
-  'Documents/Execute, an abort': { prepare: newTransaction, message: (transaction) => ({ abort: { transaction } }) },
   'Forms/SetForm': { message: () => ({ form: shop.formOf() }) },
   'Insight/Series, of the cluster': {},
   'Insight/SlowQueries, of the cluster': {},
