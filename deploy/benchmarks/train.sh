@@ -20,7 +20,7 @@ say "documents and files"
 start_yunbase 3 preset=production
 node "$benchmarks/load/orders.js" "${common[@]}" --orders 50000
 "$yunbase" policy preset open --target "$dev"
-for workload in insert read query ycsb-a txn watch small-files invoke; do
+for workload in insert read query ycsb-a txn sdk-txn bulk-upsert watch small-files invoke; do
   bench "$workload" --clients 16 --records 2000 "${timing[@]}"
 done
 for workload in file-put file-get; do bench "$workload" --clients 2 --file-bytes $((16 << 20)) "${timing[@]}"; done
