@@ -10,6 +10,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     compiler.open_files([
         "yunbase/v1/data.proto",
         "yunbase/v1/cluster.proto",
+        "yunbase/v1/feed.proto",
         "yunbase/v1/auth.proto",
         "yunbase/v1/operators.proto",
         "yunbase/v1/audit.proto",

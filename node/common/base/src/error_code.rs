@@ -84,6 +84,8 @@ error_codes! {
     OutcomeUnknown = "OUTCOME_UNKNOWN",
     PathNotFound = "PATH_NOT_FOUND",
     PermissionDenied = "PERMISSION_DENIED",
+    PositionInvalidated = "POSITION_INVALIDATED",
+    PositionTooOld = "POSITION_TOO_OLD",
     QueryidInvalidError = "QUERYID_INVALID_ERROR",
     ResourceInsufficient = "RESOURCE_INSUFFICIENT",
     ResourceNotInitial = "RESOURCE_NOT_INITIAL",

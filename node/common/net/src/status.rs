@@ -22,6 +22,7 @@ pub fn status_of(failure: Failure, request_id: &str) -> Status {
         // The request does not suit the stored data, as `$inc` does not suit text. The database's own faults are `SYS_ERR`.
         Some(ErrorCode::DatabaseRequestFailed) => Code::FailedPrecondition,
         Some(ErrorCode::TriggersUndecided | ErrorCode::DatabaseCollectionInUse) => Code::FailedPrecondition,
+        Some(ErrorCode::PositionTooOld | ErrorCode::PositionInvalidated) => Code::FailedPrecondition,
         Some(ErrorCode::InvalidAccessToken | ErrorCode::AccessTokenExpired) => Code::Unauthenticated,
         Some(
             ErrorCode::PermissionDenied | ErrorCode::DatabasePermissionDenied | ErrorCode::CollectionPermissionDenied,

@@ -124,6 +124,16 @@ impl Sources for RouterHandle {
         })
     }
 
+    fn refresh(&self, deadline: Instant) -> BoxFuture<'_, bool> {
+        Box::pin(self.0.refresh_map(deadline))
+    }
+
+    fn incarnation(&self, env: &str) -> String {
+        let map = self.0.map.get();
+        let cluster = map.settings.as_ref().map_or("", |settings| settings.cluster_id.as_str());
+        format!("{cluster}/{}", self.0.map.incarnation(env))
+    }
+
     fn of_env(&self, env: &str) -> Result<(u32, Arc<dyn ChangeSource>), Failure> {
         let router = self.0.clone();
         let id = router.current_group(env, router.group_of(env)?);

@@ -6,6 +6,7 @@ mod bulk_write;
 mod dependents;
 mod distinct;
 mod documents;
+mod feed;
 mod triggers;
 mod watches;
 mod wire;

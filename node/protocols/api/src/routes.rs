@@ -46,6 +46,7 @@ impl GrpcServices {
     pub fn into_routes(self, others: axum::Router) -> anyhow::Result<axum::Router> {
         let data = Routes::new(self.data.bulk_server())
             .add_service(self.data.documents_server())
+            .add_service(self.data.feed_server())
             .add_service(self.data.into_server());
         let routes = self.cluster.mount(data);
         let purge = self.storage.purge_server(self.backups.cluster.clone());

@@ -11,6 +11,8 @@
 //! turns the change into events, `outbox` queues them, and `socket` (WebSocket) or `stream` (gRPC) sends them. `ending` and
 //! `permit` withhold them from an end user who may no longer read them.
 //!
+//! `feed` delivers the changes of a collection themselves, without a result.
+//!
 //! # Resuming
 //! A query id records the query and the log position of its first result. The events of a query without a limit are a
 //! function of the log, so any node can compute them again and send the ones that the client missed. A socket that is
@@ -20,6 +22,7 @@ pub mod access;
 mod ending;
 mod evaluation;
 mod event;
+mod feed;
 mod fields;
 mod follow;
 mod hub;
@@ -56,6 +59,7 @@ use tokio::sync::watch;
 use yunbase_base::call::{Caller, Failure, KeyDirectory};
 use yunbase_base::scan_threads::ScanThreads;
 
+pub use feed::{Feed, FeedBatch, FeedPosition, FeedQuery};
 pub use stream::{ResultChange, ResultStream, StreamQuery, Turn, interrupted};
 
 /// Where the socket is, on every node.
@@ -92,6 +96,11 @@ impl Realtime {
     /// Watches a query for `caller`, an administrator that the endpoint has authenticated, at the pace of the reader.
     pub async fn stream(&self, caller: &Caller, asked: StreamQuery) -> Result<ResultStream, Failure> {
         self.0.stream(caller, asked).await
+    }
+
+    /// Opens the change feed of a collection for `caller`, an administrator that the endpoint has authenticated.
+    pub fn feed<'a>(&self, caller: &'a Caller, asked: FeedQuery) -> BoxFuture<'a, Result<Feed, Failure>> {
+        Box::pin(Feed::open(self.0.clone(), caller, asked))
     }
 
     /// The route of the socket.

@@ -9,7 +9,7 @@ pub struct Limits {
     pub sockets_max: usize,
     /// Watches of a node, those being opened included.
     pub watches_max: usize,
-    /// Watches of a node that read the change log by themselves, each all changes of its group.
+    /// Watches and feeds of a node that read the change log by themselves, each all changes of its group.
     pub streams_max: usize,
     /// Watches of one socket.
     pub watches_per_socket_max: usize,

@@ -85,6 +85,17 @@ pub trait Sources: Send + Sync + 'static {
     fn locate<'a>(&'a self, _env: &'a str, _deadline: Instant) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(std::future::ready(Ok(())))
     }
+
+    /// Identifies `env` among all clusters. It changes when the environment is restored, or deleted and created again.
+    /// The positions of feeds depend on this text, so its form must not change.
+    fn incarnation(&self, env: &str) -> String {
+        env.to_owned()
+    }
+
+    /// Makes [`Self::incarnation`] reflect everything that was acknowledged before the call; `false` if that fails.
+    fn refresh(&self, _deadline: Instant) -> BoxFuture<'_, bool> {
+        Box::pin(std::future::ready(true))
+    }
 }
 
 /// Reads a result from a database.

@@ -102,7 +102,7 @@ pub fn interrupted(why: &str) -> Failure {
     Failure::new(ErrorCode::WatchInterrupted, message, Retry::Safe)
 }
 
-fn too_many() -> Failure {
+pub(crate) fn too_many() -> Failure {
     let message = "too many watches on this node; close some, or use another node";
     Failure::new(ErrorCode::ExceedConcurrentRequestLimit, message, Retry::Safe)
 }

@@ -192,6 +192,8 @@ const ofEnvironment = {
   'Deletions/RestoreCollection': { prepare: droppedCollection, message: (id) => ({ id }) },
   'Deletions/PurgeCollection': { prepare: droppedCollection, message: (id) => ({ id }) },
 
+  'Feed/Read': { send: (caller) => rpcStream(caller, 'Feed/Read', { env, collection: 'orders' }, true), shows: /"position"/ },
+
   'FileLinks/GetLastingLinks': { message: { paths: ['id.gif'] } },
   'Workbooks/GetWorkbookKey': { message: { salt: 'salt' } },
   'FilePurge/PurgeFiles': { message: { dryRun: true } },

@@ -31,6 +31,7 @@ const PATHS: &[(&str, Kind)] = &[
     ("/yunbase.v1.Data/Watch", Kind::Realtime),
     ("/yunbase.v1.Data/", Kind::Database),
     ("/yunbase.v1.Documents/", Kind::Database),
+    ("/yunbase.v1.Feed/", Kind::Realtime),
     ("/yunbase.v1.Storage/", Kind::Files),
     ("/yunbase.v1.Functions/Invoke", Kind::Functions),
     ("/yunbase.v1.Backup", Kind::Backup),

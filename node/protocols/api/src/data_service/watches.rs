@@ -64,19 +64,30 @@ impl Watches {
         };
         let opened = opened.await.map_err(|failure| status_of(failure, &request_id))?;
         let watch = Watch { lease, stopping: self.stopping.clone() };
-        let (events, receiver) = mpsc::channel(1);
-        let ended = tokio::spawn(watch.run(opened, events));
-        let end = stream::once(async move {
-            let failure = match ended.await {
-                Ok(Err(failure)) => failure,
-                Ok(Ok(never)) => match never {},
-                Err(_) => interrupted("the watch was interrupted"),
-            };
-            Err(status_of(failure, &request_id))
-        });
-        let events = ReceiverStream::new(receiver).map(Ok);
-        Ok(Response::new(Box::pin(events.chain(end))))
+        Ok(Response::new(spawn_events(request_id, |events| watch.run(opened, events))))
     }
+}
+
+/// Runs `produce` as a task, and returns the events that it sends and then its failure.
+pub(super) fn spawn_events<E, F>(
+    request_id: String,
+    produce: impl FnOnce(mpsc::Sender<E>) -> F,
+) -> Pin<Box<dyn Stream<Item = Result<E, Status>> + Send>>
+where
+    E: Send + 'static,
+    F: Future<Output = Result<Infallible, Failure>> + Send + 'static,
+{
+    let (events, receiver) = mpsc::channel(1);
+    let ended = tokio::spawn(produce(events));
+    let end = stream::once(async move {
+        let failure = match ended.await {
+            Ok(Err(failure)) => failure,
+            Ok(Ok(never)) => match never {},
+            Err(_) => interrupted("the watch was interrupted"),
+        };
+        Err(status_of(failure, &request_id))
+    });
+    Box::pin(ReceiverStream::new(receiver).map(Ok).chain(end))
 }
 
 fn query_of(args: WatchRequest) -> Result<StreamQuery, Failure> {
@@ -135,7 +146,8 @@ impl Watch {
     }
 }
 
-async fn send(events: &mpsc::Sender<WatchEvent>, event: WatchEvent) -> Result<(), Failure> {
+/// Fails if the caller does not take `event` in time.
+pub(super) async fn send<E>(events: &mpsc::Sender<E>, event: E) -> Result<(), Failure> {
     let sent = events.send_timeout(event, TAKE_TIMEOUT).await;
     sent.map_err(|_| interrupted("timed out waiting for the client to read events"))
 }

@@ -10,6 +10,7 @@ use yunbase_auth::operators::testing::{grant, node, origin};
 use yunbase_base::call::{KeyDirectory, SecretKey};
 use yunbase_base::roles::Role;
 use yunbase_base::testing::Fixture as Cluster;
+use yunbase_protocol::proto::ReadFeedRequest;
 use yunbase_protocol::status::CODE;
 use yunbase_realtime::limits::Limits;
 use yunbase_realtime::testing::{ENV, Fixture, raw};
@@ -164,6 +165,35 @@ async fn a_result_does_not_reach_whoever_lost_the_right_while_it_was_read() {
     stage.keys.0.store(true, Ordering::Relaxed);
     let revoked = (Code::Unauthenticated, "INVALID_ACCESS_TOKEN".to_owned());
     assert_eq!(end(events).await, revoked);
+}
+
+#[tokio::test]
+async fn a_feed_begins_with_its_position_and_ends_with_its_key() {
+    let stage = Stage::new().await;
+    let mut request = Request::new(ReadFeedRequest { env: ENV.into(), collection: "c".into(), ..Default::default() });
+    request.metadata_mut().insert("authorization", "Bearer AK.s".parse().unwrap());
+    let mut events = stage.watches.open_feed(request).await.unwrap().into_inner();
+    let first = events.next().await.unwrap().unwrap();
+    assert!(first.changes.is_empty() && !first.position.is_empty());
+
+    stage.data.insert(&[doc! { "_id": 1 }]);
+    stage.data.update(&doc! { "_id": 1 }, &doc! { "$set": { "n": 2 } });
+    let mut changes = Vec::new();
+    while changes.len() < 2 {
+        changes.extend(events.next().await.unwrap().unwrap().changes);
+    }
+    assert_eq!(changes[1].document, raw(&doc! { "_id": 1, "n": 2 }).as_bytes());
+    assert!(changes[1].before.is_empty());
+
+    stage.keys.0.store(true, Ordering::Relaxed);
+    stage.data.insert(&[doc! { "_id": "secret" }]);
+    let status = loop {
+        match events.next().await.unwrap() {
+            Ok(event) => assert!(event.changes.is_empty()),
+            Err(status) => break status,
+        }
+    };
+    assert_eq!(status.code(), Code::Unauthenticated);
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,0 +1,68 @@
+//! The position of a change feed, and its text.
+//!
+//! A place in the change log has a meaning only in the history that it was taken from. The position therefore also names that
+//! history, in two ways: by its origin, which a restore changes, and by the time of the change at that place, which differs
+//! if the disks have returned to a snapshot and the place was written again.
+
+use std::fmt;
+
+use yunbase_docdb_core::Position;
+
+/// Hexadecimal digits of the origin, the log index, the number in the entry, and the time.
+const DIGITS: [usize; 4] = [16, 16, 8, 16];
+
+/// The position after which a feed continues.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FeedPosition {
+    /// See [`origin_of`].
+    pub(super) origin: u64,
+    pub(super) place: Position,
+    /// The time of the change at `place`; 0 if that change is not one of the environment.
+    pub(super) time_ms: i64,
+}
+
+/// Identifies a collection in one incarnation of an environment. Programs store positions, so this must never change.
+pub(super) fn origin_of(incarnation: &str, collection: &str) -> u64 {
+    let hash =
+        blake3::Hasher::new().update(incarnation.as_bytes()).update(&[0]).update(collection.as_bytes()).finalize();
+    hash.as_bytes()[..8].iter().fold(0, |origin, byte| (origin << 8) | u64::from(*byte))
+}
+
+impl FeedPosition {
+    /// Reads what `Display` wrote.
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        if text.len() != DIGITS.iter().sum::<usize>() || !text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            return None;
+        }
+        let mut rest = text;
+        let [origin, log_index, op, time_ms] = DIGITS.map(|count| {
+            let (digits, after) = rest.split_at(count);
+            rest = after;
+            u64::from_str_radix(digits, 16).ok()
+        });
+        let place = Position { log_index: log_index?, op: u32::try_from(op?).ok()? };
+        Some(Self { origin: origin?, place, time_ms: time_ms?.cast_signed() })
+    }
+}
+
+impl fmt::Display for FeedPosition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:016x}{:016x}{:08x}{:016x}", self.origin, self.place.log_index, self.place.op, self.time_ms)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_text_of_a_position_is_stable_and_other_texts_are_refused() {
+        let position = FeedPosition { origin: 0xab, place: Position { log_index: 0x12, op: 3 }, time_ms: -2 };
+        let text = "00000000000000ab000000000000001200000003fffffffffffffffe";
+        assert_eq!(position.to_string(), text);
+        assert_eq!(FeedPosition::parse(text), Some(position));
+        for wrong in ["", "12.3", &text[1..], &text.replacen('0', "+", 1), &text.replacen("00", "é", 1)] {
+            assert_eq!(FeedPosition::parse(wrong), None, "{wrong}");
+        }
+    }
+}
