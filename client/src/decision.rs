@@ -29,6 +29,8 @@ pub(crate) fn decide(class: Class, status: &Status) -> Next {
     if let Some(details) = error_details(status) {
         let kind = match status.code() {
             _ if details.retry != Retry::Never => ErrorKind::Unavailable,
+            _ if details.code == "POSITION_TOO_OLD" => ErrorKind::PositionTooOld,
+            _ if details.code == "POSITION_INVALIDATED" => ErrorKind::PositionInvalidated,
             code => kind_of(code),
         };
         let error = Error::new(kind, details.code.to_owned(), status.message())
@@ -154,6 +156,16 @@ mod tests {
         let mut never_sent = Status::unavailable("error trying to connect");
         never_sent.set_source(Arc::new(tonic::ConnectError("refused".into())));
         assert_eq!(ending(Class::Once, &never_sent), (true, ErrorKind::Unavailable, false));
+    }
+
+    #[test]
+    fn refused_positions_have_their_own_kinds() {
+        for (code, kind) in
+            [("POSITION_TOO_OLD", ErrorKind::PositionTooOld), ("POSITION_INVALIDATED", ErrorKind::PositionInvalidated)]
+        {
+            let status = failed(Code::FailedPrecondition, code, "no", Retry::Never, "r");
+            assert_eq!(ending(Class::Repeatable, &status), (false, kind, false));
+        }
     }
 
     #[test]

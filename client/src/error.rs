@@ -31,6 +31,11 @@ pub enum ErrorKind {
     Malformed,
     /// A document cannot be deserialized into the requested type.
     Decode,
+    /// The changes after the position of a feed are not retained. Open a feed without a position, and read the collection again.
+    PositionTooOld,
+    /// The position of a feed precedes a restore, a drop or a rename, or is from another collection, environment or cluster.
+    /// Open a feed without a position, and read the collection again.
+    PositionInvalidated,
 }
 
 /// A failed request.

@@ -35,7 +35,8 @@
 //!   takes effect once even if responses are lost or nodes fail.
 //! * **Unknown outcomes.** [`Error::is_unknown`] reports an outcome still unknown at the deadline. Any other error
 //!   means nothing happened.
-//! * **Deadlines.** No call outlives its deadline, and all retries are bounded.
+//! * **Deadlines.** No call outlives its deadline, and all retries are bounded. Only an open [`ChangeFeed`] or
+//!   [`LiveQuery`] reconnects for as long as it is polled.
 //! * **Failover.** Given several endpoints, the client leaves one that is down, unresponsive or partitioned.
 //! * **Bounded.** Requests in flight, frames, responses and backoff have limits (`limits.rs`).
 //! * **No panic** from anything that a node sends.
@@ -55,6 +56,7 @@
 //! | `transaction`, `bulk_write`, `distinct` | the typed API of the `Documents` service |
 //! | `documents` | the retry loop for that service |
 //! | `call`, `decision` | the retry loop and policy for storage and function requests |
+//! | `feed`, `live`, `subscription` | change feeds, live queries, and their reconnection |
 //! | `functions` | cloud functions: deploying, calling, logs |
 //! | `sites` | the static site: deploying, versions, rollback |
 //! | `storage` | files: client-side chunking and deduplicated uploads |
@@ -77,6 +79,7 @@ mod distinct;
 mod documents;
 mod endpoint;
 mod error;
+mod feed;
 pub mod filter;
 mod find;
 mod frames;
@@ -84,10 +87,12 @@ pub mod functions;
 mod leader;
 mod limits;
 mod link;
+mod live;
 mod retry;
 mod session;
 pub mod sites;
 pub mod storage;
+mod subscription;
 #[cfg(feature = "fake-server")]
 #[doc(hidden)]
 pub mod testing;
@@ -107,9 +112,11 @@ pub use crate::collection::{Collection, Updated};
 pub use crate::cursor::{Cursor, Snapshot};
 pub use crate::dev_json::{DevJson, DevNode};
 pub use crate::error::{Error, ErrorKind, Result};
+pub use crate::feed::{Change, ChangeFeed, ChangeKind, Changes, Position};
 pub use crate::find::{Find, Page};
 pub use crate::functions::Functions;
 pub use crate::limits::Options;
+pub use crate::live::{Live, LiveChange, LiveEvent, LiveQuery};
 pub use crate::proto::ReadLevel;
 pub use crate::sites::Sites;
 pub use crate::storage::Storage;

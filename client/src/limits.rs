@@ -114,6 +114,12 @@ pub(crate) const FUNCTION_LOG_OVERLAP: Duration = Duration::from_secs(10);
 /// Maximum calls remembered to deduplicate that overlap.
 pub(crate) const FUNCTION_LOG_SEEN_MAX: usize = 4096;
 
+/// A feed or a live query is reopened after this long without a message. Nodes send one at least every 25 seconds.
+pub(crate) const STREAM_SILENCE_MAX: Duration = Duration::from_secs(60);
+
+/// Largest event of a live query, with all its parts: many times the largest first result.
+pub(crate) const LIVE_EVENT_BYTES_MAX: usize = 256 << 20;
+
 /// Endpoint limit per client.
 pub(crate) const ENDPOINTS_MAX: usize = 64;
 

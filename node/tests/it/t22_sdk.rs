@@ -1,9 +1,12 @@
-//! The Rust SDK against real nodes: its examples, transactions and bulk writes.
+//! The Rust SDK against real nodes: its examples, transactions, bulk writes and streams.
 
 // Each `main` only connects and calls `run`.
 #[allow(dead_code)]
 #[path = "../../../client/examples/bulk_upsert.rs"]
 mod bulk_upsert;
+#[allow(dead_code)]
+#[path = "../../../client/examples/change_feed.rs"]
+mod change_feed;
 #[allow(dead_code)]
 #[path = "../../../client/examples/transfer.rs"]
 mod transfer;
@@ -12,10 +15,11 @@ use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::Duration;
 
 use bson::{Document, doc};
+use futures::TryStreamExt as _;
 use futures::future::join_all;
 use yunbase_client::filter::{all, eq, id};
 use yunbase_client::update::inc;
-use yunbase_client::{Client, Error, Updated, Write, Written};
+use yunbase_client::{Client, Error, LiveChange, LiveEvent, Updated, Write, Written};
 
 use crate::cluster::Cluster;
 
@@ -77,6 +81,7 @@ async fn t22_examples_transactions_and_bulk_writes_give_the_right_results() {
     let client = cluster.client(0, DEADLINE).await;
     transfer::run(&client).await.unwrap();
     bulk_upsert::run(&client).await.unwrap();
+    change_feed::run(&client).await.unwrap();
     client.create_collection("items").await.unwrap();
     check_bulk_writes(&client).await;
     check_transactions(&client).await;
@@ -124,4 +129,26 @@ async fn t23_commits_and_bulk_writes_apply_once_when_the_leader_dies() {
     };
     let (expected, ()) = tokio::join!(join_all(counting), killing);
     assert_eq!(counters.find(all()).all().await.unwrap(), expected);
+}
+
+/// Steps: a feed and a live query are open on a node that is killed; the feed misses nothing, and the query begins again.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn t24_streams_continue_on_another_node() {
+    let cluster = Cluster::start(3, 21_900);
+    let client = cluster.client(0, DEADLINE).await;
+    let writer = cluster.client(1, DEADLINE).await;
+    writer.create_collection("notes").await.unwrap();
+    let (watched, written) = (client.collection::<Document>("notes"), writer.collection::<Document>("notes"));
+    let mut feed = watched.changes().open().await.unwrap();
+    let mut live = watched.live(all()).open().await.unwrap();
+    assert_eq!(live.try_next().await.unwrap(), Some(LiveEvent::Snapshot(Vec::new())));
+    let notes = [doc! { "_id": 1 }, doc! { "_id": 2 }];
+    written.insert_one(&notes[0]).await.unwrap();
+    assert_eq!(feed.try_next().await.unwrap().unwrap().document.as_ref(), Some(&notes[0]));
+    assert_eq!(live.try_next().await.unwrap(), Some(LiveEvent::Changes(vec![LiveChange::Entered(notes[0].clone())])));
+
+    cluster.kill(1);
+    written.insert_one(&notes[1]).await.unwrap();
+    assert_eq!(feed.try_next().await.unwrap().unwrap().document.as_ref(), Some(&notes[1]));
+    assert_eq!(live.try_next().await.unwrap(), Some(LiveEvent::Snapshot(notes.to_vec())));
 }
