@@ -6,6 +6,7 @@ mod dropped;
 mod history;
 mod indexes;
 mod undo;
+mod watch;
 
 use std::io::IsTerminal;
 use std::path::PathBuf;
@@ -34,6 +35,7 @@ use collections::CollectionVerb;
 use history::HistoryArgs;
 use indexes::IndexVerb;
 use undo::UndoArgs;
+use watch::WatchArgs;
 
 /// Largest text that is read as documents of `db insert`; larger ones are imported.
 const INSERT_BYTES_MAX: u64 = 32 << 20;
@@ -79,6 +81,8 @@ enum Verb {
     Run(RunArgs),
     /// Show the execution plan of a query, and the indexes that it lacks
     Explain(FindArgs),
+    /// Print each change of a collection as it is committed
+    Watch(WatchArgs),
     /// Show who changed a collection or a document, and how
     History(HistoryArgs),
     /// Revert chosen changes, and keep all other writes
@@ -247,6 +251,7 @@ impl DbCommand {
                 session.print_plan(plan)
             }
             Verb::Run(args) => args.run(&session.target, session.shared.output, session.shared.dry_run).await,
+            Verb::Watch(args) => args.run(&session.client, session.shared.output).await,
             Verb::History(args) => session.shared.output.printed(args.run(&session.target).await?),
             Verb::Undo(args) => {
                 let Shared { output, dry_run, .. } = session.shared;

@@ -51,7 +51,8 @@ impl Exit {
                 | ErrorCode::DocumentNotFound
                 | ErrorCode::StorageFileNonexist
                 | ErrorCode::FunctionNotFound
-                | ErrorCode::FunctionQualifierNotFound,
+                | ErrorCode::FunctionQualifierNotFound
+                | ErrorCode::PositionTooOld,
             ) => Self::NotFound,
             Some(
                 ErrorCode::DatabaseCollectionAlreadyExist
@@ -59,7 +60,8 @@ impl Exit {
                 | ErrorCode::DatabaseDuplicateWrite
                 | ErrorCode::ObjectAlreadyExist
                 | ErrorCode::StorageConditionFailed
-                | ErrorCode::FunctionConflict,
+                | ErrorCode::FunctionConflict
+                | ErrorCode::PositionInvalidated,
             ) => Self::Conflict,
             Some(ErrorCode::TriggersUndecided) => Self::Unsafe,
             Some(

@@ -85,6 +85,15 @@ impl OutputArgs {
         print_value(self.format(), value, &mut io::stdout().lock())
     }
 
+    /// Prints one value of a stream that has no end: on one line, unless indented JSON is asked for. Returns `false` once the
+    /// reader has closed the pipe.
+    pub(crate) fn streamed(self, value: &Value) -> Result<bool, CliError> {
+        let text = if self.format() == Format::Json { format!("{value:#}") } else { value.to_string() };
+        let written = write_line(&mut io::stdout().lock(), &text);
+        let is_written = written.is_ok();
+        settle(written).map(|()| is_written)
+    }
+
     /// Prints what a command has come to.
     pub fn printed(self, printed: Printed) -> Result<(), CliError> {
         let mut out = io::stdout().lock();
