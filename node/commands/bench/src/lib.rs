@@ -9,6 +9,7 @@
 extern crate yunbase_cli;
 
 mod documents;
+mod feed;
 mod files;
 mod invoke;
 mod keys;
@@ -38,7 +39,7 @@ const FILE_CLIENTS_A_CONNECTION: usize = 8;
 /// Benchmark a cluster.
 #[derive(Debug, Args)]
 pub struct BenchCommand {
-    /// Workload: insert, read, query, ycsb-a, ycsb-b, ycsb-c, ycsb-f, txn, sdk-txn, bulk-upsert, watch, file-put, file-get, small-files, invoke
+    /// Workload: insert, read, query, ycsb-a, ycsb-b, ycsb-c, ycsb-f, txn, sdk-txn, bulk-upsert, watch, feed, file-put, file-get, small-files, invoke
     workload: String,
     #[command(flatten)]
     target: EnvironmentArgs,
@@ -116,8 +117,12 @@ impl BenchCommand {
         }
         let files = files::Kind::of_name(&self.workload);
         let invoke = self.workload == invoke::NAME;
-        let workload =
-            if watch || invoke || files.is_some() { Workload::Insert } else { Workload::of_name(&self.workload)? };
+        let feed = self.workload == feed::NAME;
+        let workload = if watch || feed || invoke || files.is_some() {
+            Workload::Insert
+        } else {
+            Workload::of_name(&self.workload)?
+        };
         for (name, seconds) in [("--seconds", self.seconds), ("--warmup-seconds", self.warmup_seconds)] {
             if !(0.0..=86_400.0).contains(&seconds) {
                 return Err(CliError::usage(format!("{name} must be between 0 and 86400")));
@@ -174,6 +179,8 @@ impl BenchCommand {
                 server_cpu: self.server_cpu,
             };
             plan.run(&target).await?
+        } else if feed {
+            feed::run(&plan, &target).await?
         } else if watch {
             let plan = watch::Plan {
                 watches: clients,

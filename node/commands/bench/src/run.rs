@@ -76,7 +76,7 @@ impl Plan {
     }
 
     /// Connections spread over all nodes.
-    async fn connect(&self, target: &Environment) -> Result<Vec<Client>, CliError> {
+    pub(super) async fn connect(&self, target: &Environment) -> Result<Vec<Client>, CliError> {
         let mut connections = Vec::with_capacity(self.connections);
         for number in 0..self.connections {
             let client = target.builder().first_endpoint(number).connect().await?;

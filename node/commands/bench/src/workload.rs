@@ -64,7 +64,7 @@ impl Workload {
             return Ok(*workload);
         }
         let mut names: Vec<&str> = Self::ALL.iter().map(|(name, _)| *name).collect();
-        names.extend([crate::watch::NAME, crate::invoke::NAME]);
+        names.extend([crate::watch::NAME, crate::feed::NAME, crate::invoke::NAME]);
         names.extend(crate::files::Kind::ALL.iter().map(|(name, _)| *name));
         let names = names.join(", ");
         Err(CliError::usage(format!("unknown workload {name:?}; available workloads: {names}")))
