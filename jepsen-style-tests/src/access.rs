@@ -97,6 +97,11 @@ impl Session {
         access.session(self.first)
     }
 
+    /// Another session, which begins with the node of index `first`.
+    pub fn beginning_with(&self, first: usize) -> yunbase_client::Result<Self> {
+        self.access.session(first)
+    }
+
     /// Another session that begins with the same node, and reaches all of them through a relay only.
     pub async fn relayed(&self) -> io::Result<(Self, Relay)> {
         let relay = Relay::to(&self.access.urls).await?;

@@ -7,6 +7,7 @@
 //! | [`bank`], [`long_fork`], [`monotonic`] | single anomalies of transactions and reads, cheaper than a graph |
 //! | [`set`], [`counter`], [`unique_ids`], [`dedup`] | acknowledged effects: each there, each once |
 //! | [`rebuilt`], [`index`], [`ttl`], [`digests`] | what a database derives from its documents |
+//! | [`feed`] | a feed of changes: each acknowledged write once, in order |
 //! | [`timers`], [`delivered`] | functions that a database runs by itself: each due time, each change |
 //! | [`backup`] | restores: each has the writes before its moment, and no later one |
 //! | [`evidence`] | whether there was enough to judge |
@@ -22,6 +23,7 @@ pub mod dedup;
 pub mod delivered;
 pub mod digests;
 pub mod evidence;
+pub mod feed;
 mod findings;
 mod graph;
 pub mod index;

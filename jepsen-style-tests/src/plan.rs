@@ -25,11 +25,12 @@ const READS: &[&str] = &["kill-leader", "pause", "move-environment"];
 
 /// The short suite: each kind of fault that a machine room has every week, under the workload that it would show in.
 pub const SUITE: &[Pair] = &[
-    pair("list-append", &["kill-leader", "partition-leader"], 3, 40),
+    pair("list-append", &["kill-leader", "partition-leader"], 3, 35),
     pair("register", &["pause", "partition-one-way"], 3, 30),
     pair("set", &["power-loss-all"], 3, 25),
     pair("bank", &["kill-leader", "leader-transfer"], 3, 30),
-    pair("watch", &["kill-leader", "packet-loss"], 3, 35),
+    pair("watch", &["kill-leader", "packet-loss"], 3, 25),
+    pair("feed", &["kill-leader", "partition-leader", "move-environment"], 3, 25),
     pair("dedup", &["partition-flapping", "kill-leader"], 3, 30),
     pair("index", &["kill-all"], 3, 25),
     pair("files", &["kill-one", "bit-rot"], 3, 30),

@@ -8,6 +8,7 @@ mod backup;
 mod bank;
 mod counter;
 mod dedup;
+mod feed;
 mod files;
 mod function_reads;
 mod functions;
@@ -124,6 +125,7 @@ pub fn all() -> Vec<Box<dyn Workload>> {
         Box::new(ttl::Ttl),
         Box::new(files::Files),
         Box::<watch::Watch>::default(),
+        Box::<feed::Feed>::default(),
         Box::<timers::Timers>::default(),
         Box::<triggers::Triggers>::default(),
         Box::<backup::Backup>::default(),
