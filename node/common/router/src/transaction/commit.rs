@@ -18,6 +18,7 @@ use yunbase_docdb_core::transaction::{CheckedTransaction, RequiredDocument};
 
 use super::{is_conflict, own};
 use crate::Router;
+use crate::forward::ForwardError;
 use crate::forward::codec::ForwardResponse;
 use crate::outcome::doubt;
 use crate::transactions::{CONFLICT, Open};
@@ -52,16 +53,17 @@ impl Router {
 
     /// Commits, in the caller's session, a transaction that began on another node.
     pub(super) async fn commit_elsewhere(&self, node: NodeId, call: &TransactionCall) -> Result<OpReply, Failure> {
-        let forwards = self.map.lifecycle().level() >= FORWARD_LEVEL;
-        if forwards {
+        let mut may_have_arrived = false;
+        if self.map.lifecycle().level() >= FORWARD_LEVEL {
             let deadline = call.deadline.min(Instant::now() + FORWARD_TIMEOUT);
             match self.forward_step(node, call, deadline).await {
                 Ok(ForwardResponse::Replied(reply)) => return Ok(reply),
                 Ok(ForwardResponse::Failed(failure)) if failure.retry == Retry::Never => return Err(failure),
-                Ok(_) | Err(_) => {}
+                Err(ForwardError::NotSent(..)) => {}
+                Ok(_) | Err(ForwardError::Unknown(_)) => may_have_arrived = true,
             }
         }
-        self.resolve_commit(call).await.map_err(|failure| doubt(failure, forwards))
+        self.resolve_commit(call).await.map_err(|failure| doubt(failure, may_have_arrived))
     }
 
     /// Returns the outcome of the commit with the session and sequence number of `call`. If there is none yet, it becomes a conflict.
