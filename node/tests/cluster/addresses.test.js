@@ -1,0 +1,166 @@
+'use strict';
+// Nodes move to other addresses, and copies of their data directories are started.
+
+const assert = require('node:assert/strict');
+const fs = require('node:fs');
+const path = require('node:path');
+const { before, test } = require('node:test');
+const { BINARY } = require('../lib/processes');
+const { scratch, start, succeed, write } = require('../lib/programs');
+const { retry, until } = require('../lib/wait');
+const { Site } = require('../lib/operator');
+
+const PORT = 26300;
+const site = new Site(PORT, { public_url: 'https://api.example.test' });
+const notes = [];
+let nextPort = PORT + 40;
+
+const status = async () => JSON.parse(await site.cli('status', '--check', '-o', 'json'));
+const ready = ({ server, http }) => server.ready(`http://127.0.0.1:${http}`);
+const logs = ({ server }, pattern) => server.ready(() => pattern.test(server.log));
+const leaderOf = async (group) => site.nodes[(await retry(status)).groups[group].leader - 1];
+
+/** Starts `node`'s configuration on other ports, with the data directory `data`. */
+function startElsewhere(node, data, settings = {}) {
+  const [http, peer] = [nextPort++, nextPort++];
+  const own = { data_dir: data, http_address: `127.0.0.1:${http}`, peer_address: `127.0.0.1:${peer}`, s3_address: '', ...settings };
+  const kept = fs.readFileSync(node.config, 'utf8').split('\n').filter((line) => !(line.split(' ')[0] in own));
+  const config = write(`${http}.toml`, [...kept, ...Object.entries(own).map(([key, value]) => `${key} = ${JSON.stringify(value)}`)].join('\n'));
+  return { http, peer, data, config, server: start(BINARY, ['serve', '--config', config]) };
+}
+
+/** Pauses a node, and copies its data directory. */
+async function pauseAndCopy({ server, data }) {
+  server.child.kill('SIGSTOP');
+  await until(() => /^State:\tT/m.test(fs.readFileSync(`/proc/${server.child.pid}/status`, 'utf8')));
+  const copy = fs.mkdtempSync(path.join(scratch, 'copy-'));
+  await succeed('cp', ['-aT', data, copy]);
+  return copy;
+}
+
+function replace(node, successor) {
+  site.nodes[site.nodes.indexOf(node)] = successor;
+  site.variables.YUNBASE_TARGET = site.urls().join(',');
+}
+
+async function assertRefused({ server }, code, message) {
+  await until(() => server.child.exitCode !== null && message.test(server.log)).catch(() => assert.fail(server.log));
+  assert.equal(server.child.exitCode, code, server.log);
+}
+
+const insert = (node, _id) => site.attempt(['db', 'insert', 'notes', JSON.stringify({ _id })], { YUNBASE_TARGET: `http://127.0.0.1:${node.http}` });
+
+async function addNote(node) {
+  const id = `note-${String(notes.length).padStart(2, '0')}`;
+  // An attempt whose outcome was unknown may have stored it.
+  await until(async () => [0, 5].includes((await insert(node, id)).status));
+  notes.push(id);
+}
+
+/** The cluster has each node at its present address, and all replicas have every note. */
+async function assertWhole() {
+  const expected = site.nodes.map(({ peer, http }) => [`127.0.0.1:${peer}`, `127.0.0.1:${http}`]);
+  await retry(async () => assert.deepEqual((await status()).nodes.map(({ peer, http }) => [peer, http]), expected));
+  await addNote(site.nodes[0]);
+  assert.deepEqual((await site.ids('notes')).filter((id) => id.startsWith('note-')), notes);
+  await retry(() => site.cli('cluster', 'digest'));
+}
+
+before(async () => {
+  await site.startThree();
+  await site.cli('db', 'collection', 'create', 'notes');
+});
+
+test('a node without public_url cannot join', async () => {
+  const node = startElsewhere(site.nodes[1], path.join(scratch, 'fourth'), { public_url: '' });
+  await assertRefused(node, 3, /set public_url = \\?"https:\/\/api.example.test/);
+  assert.equal((await retry(status)).nodes.length, 3);
+});
+
+test('the leader of group 0 is killed, and starts at another address', async () => {
+  const leader = await leaderOf(0);
+  await leader.server.kill();
+  await addNote(site.nodes.find((node) => node !== leader));
+  const moved = startElsewhere(leader, leader.data);
+  await ready(moved);
+  replace(leader, moved);
+  await assertWhole();
+});
+
+test('a follower moves while the leader changes, and waits for every other member', async () => {
+  const leader = await leaderOf(0);
+  const follower = site.nodes.find((node) => node !== leader);
+  await Promise.all([follower.server.kill(), leader.server.kill()]);
+  const moved = startElsewhere(follower, follower.data);
+  await logs(moved, new RegExp(`waiting for nodes \\[${site.nodes.indexOf(leader) + 1}\\] to accept`));
+  await Promise.all([site.restart(leader), ready(moved)]);
+  replace(follower, moved);
+  await assertWhole();
+});
+
+test('a copy of a node that answers exits, and any two nodes still serve', async () => {
+  const leader = await leaderOf(1);
+  const original = site.nodes.find((node) => node !== leader);
+  const copy = await pauseAndCopy(original);
+  original.server.child.kill('SIGCONT');
+  const address = `127.0.0.1:${original.peer}`;
+  const refusal = new RegExp(`node ${site.nodes.indexOf(original) + 1} already runs at ${address}`);
+  await assertRefused(startElsewhere(original, copy), 6, refusal);
+  await assertRefused(startElsewhere(original, copy, { peer_advertise: address }), 6, refusal);
+  // Release 0.6.0 did not write this file.
+  await original.server.stop('SIGTERM');
+  await succeed('cp', ['-aT', original.data, `${copy}-stopped`]);
+  fs.rmSync(`${copy}-stopped/addresses`);
+  await site.restart(original);
+  await assertRefused(startElsewhere(original, `${copy}-stopped`), 6, refusal);
+
+  const third = site.nodes.find((node) => node !== leader && node !== original);
+  await leader.server.kill();
+  await site.restart(leader);
+  await third.server.kill();
+  await addNote(leader);
+  await site.restart(third);
+  await assertWhole();
+});
+
+test('a copy that advertises the address of its paused original waits, and exits when that wakes', async () => {
+  const [original] = site.nodes;
+  const copy = startElsewhere(original, await pauseAndCopy(original), { peer_advertise: `127.0.0.1:${original.peer}` });
+  await logs(copy, /waiting until 127.0.0.1:\d+ leads to this process/);
+  original.server.child.kill('SIGCONT');
+  await assertRefused(copy, 6, /already runs at/);
+  await assertWhole();
+});
+
+test('a copy replaces a paused leader, which exits when it wakes, and returns once the copy is gone', async () => {
+  const original = await leaderOf(1);
+  const copy = startElsewhere(original, await pauseAndCopy(original));
+  await ready(copy);
+  await addNote(copy);
+  original.server.child.kill('SIGCONT');
+  await assertRefused(original, 6, new RegExp(`already runs at 127.0.0.1:${copy.peer}`));
+  await copy.server.kill();
+  await site.restart(original);
+  await assertWhole();
+});
+
+test('a replaced process that keeps running is part of no majority, and takes its address back', async () => {
+  const original = await leaderOf(1);
+  const [survivor, third] = site.nodes.filter((node) => node !== original);
+  const copy = startElsewhere(original, await pauseAndCopy(original));
+  await ready(copy);
+  await addNote(copy);
+  await Promise.all([copy, third, survivor].map(({ server }) => server.kill()));
+  // The original cannot store that it was replaced, and so does not restart.
+  const obstacle = path.join(original.data, 'addresses.partial');
+  fs.mkdirSync(obstacle);
+  survivor.server = start(BINARY, ['serve', '--config', survivor.config]);
+  await logs(survivor, /\bstarted\b.*took_ms/);
+  original.server.child.kill('SIGCONT');
+  for (const node of [original, survivor]) assert.equal((await insert(node, `doubtful-${node.http}`)).status, 8);
+  assert.equal(original.server.child.exitCode, null, original.server.log);
+
+  fs.rmdirSync(obstacle);
+  await Promise.all([site.restart(third), logs(original, /the members have accepted this node's new address/)]);
+  await assertWhole();
+});
