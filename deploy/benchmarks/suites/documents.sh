@@ -1,5 +1,6 @@
-# Transactions and bulk upserts of the Rust SDK on three nodes, compared with a MongoDB replica set and its Node.js driver.
+# Transactions, bulk upserts and the change feed of the Rust SDK on three nodes, compared with a MongoDB replica set and its Node.js driver.
 # * A transaction reads two documents of 1 KiB and changes both. A bulk write has 100 upserts by `_id` that each set 1 KiB.
+# * One reader follows the feed while the clients insert 1 KiB each. Another then catches up with `--records` inserts.
 # * MongoDB receives journaled majority writes, snapshot reads in transactions, and unordered bulk writes.
 # * The clients share the cores with the servers, and the driver needs more CPU than the SDK. The table also has the servers' own.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
@@ -13,10 +14,12 @@ export NODE_PATH
 # compare <workload> <clients>
 compare() {
   local options=(--clients "$2" --seconds "$seconds" --warmup-seconds "$warmup_seconds" --records "${BENCH_RECORDS:-20000}")
+  local peer=("$benchmarks/load/documents.js" --workload "$1")
+  [[ $1 != feed ]] || peer=("$benchmarks/load/feed.js")
   for ((round = 1; round <= rounds; round++)); do
     say "$1, $2 clients, round $round"
     bench "$1" "${options[@]}" --server-cpu | record yunbase
-    node "$benchmarks/load/documents.js" --workload "$1" "${options[@]}" --uri "$mongodb_uri" --pids "${members[*]}" | record peer
+    node "${peer[@]}" "${options[@]}" --uri "$mongodb_uri" --pids "${members[*]}" | record peer
   done
 }
 
@@ -27,4 +30,5 @@ compare sdk-txn 1
 compare sdk-txn 64
 compare bulk-upsert 1
 compare bulk-upsert 8
+compare feed 64
 finish
