@@ -79,7 +79,7 @@ pub(crate) async fn run(host: Weak<HostInner>, options: RaftOptions) {
         };
         let before = std::mem::take(&mut voices);
         for group in host.groups() {
-            let metrics = group.inner.raft.metrics();
+            let metrics = group.inner().raft.metrics();
             let metrics = metrics.borrow_watched();
             if metrics.state == ServerState::Leader {
                 let key = (group.id(), metrics.vote.leader_id.term);

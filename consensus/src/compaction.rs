@@ -97,13 +97,13 @@ async fn reclaim(host: &Weak<HostInner>, interval: Duration) {
             return;
         };
         if let Some(group) = groups.first() {
-            let (log, is_short) = (group.inner.log.engine(), is_short(group));
+            let (log, is_short) = (group.inner().log.engine(), is_short(group));
             if let Ok(Err(error)) = run_blocking(move || log.reclaim(is_short)).await {
                 tracing::warn!(%error, "failed to compact the log");
             }
         }
         for group in groups {
-            match group.inner.state.reclaim(is_short(&group)).await {
+            match group.inner().state.reclaim(is_short(&group)).await {
                 // On a short disk, the snapshot must first let go of the files that were replaced.
                 Ok(true) if !is_short(&group) => pause = Duration::ZERO,
                 Ok(_) => {}
@@ -134,7 +134,7 @@ async fn shorten_logs(host: &Weak<HostInner>, options: &CompactionOptions) {
             if status.leadership.here && status.members.changing {
                 // Half done twice in a row: whoever began the change is no longer at it.
                 if joint_before.contains(&group.id())
-                    && let Err(error) = membership::finish_change(&group.inner.raft).await
+                    && let Err(error) = membership::finish_change(&group.inner().raft).await
                 {
                     tracing::info!(group = %group.id(), %error, "membership change not finished yet");
                 }
@@ -147,14 +147,14 @@ async fn shorten_logs(host: &Weak<HostInner>, options: &CompactionOptions) {
 
 async fn look_after(group: &Group, options: &CompactionOptions, marks: &mut Marks) -> io::Result<()> {
     let status = group.status();
-    let applied_bytes = group.inner.state.applied_bytes();
+    let applied_bytes = group.inner().state.applied_bytes();
     let plan = plan(&status, applied_bytes, *marks, options);
     if plan.flush {
-        group.inner.state.flush().await?;
+        group.inner().state.flush().await?;
         marks.flush = applied_bytes;
-        GroupCounters::add(&group.inner.counters.flushes, 1);
+        GroupCounters::add(&group.inner().counters.flushes, 1);
     }
-    if plan.snapshot {
+    if plan.snapshot && !group.is_stray() {
         snapshot(group, status.snapshot).await;
     }
     let retention = match (is_short(group), marks.is_idle(applied_bytes, Instant::now())) {
@@ -167,9 +167,9 @@ async fn look_after(group: &Group, options: &CompactionOptions, marks: &mut Mark
 
 /// Purges the log, and replaces a snapshot that keeps files which the state has dropped, as far as `retention` asks.
 async fn limit_bytes(group: &Group, retention: Retention) -> io::Result<()> {
-    let (state, status) = (&group.inner.state, group.status());
+    let (state, status) = (group.inner().state.clone(), group.status());
     // The log of a group that has just been removed has no sizes.
-    let sizes = group.inner.log.sizes().unwrap_or_default();
+    let sizes = group.inner().log.sizes().unwrap_or_default();
     let cut = retention.cut(&status, &sizes);
     // The status may not show a snapshot that has just been built.
     let current = state.snapshots().current_index();
@@ -191,7 +191,7 @@ async fn limit_bytes(group: &Group, retention: Retention) -> io::Result<()> {
 
 /// Takes a snapshot, and waits until there is one beyond `before`.
 async fn snapshot(group: &Group, before: Option<u64>) {
-    let mut built = group.inner.raft.watch_snapshot_progress();
+    let mut built = group.inner().raft.watch_snapshot_progress();
     if group.trigger_snapshot().await.is_ok() {
         let newer = built.wait_until(|built| built.as_ref().map(|id| id.index) > before);
         let _ = tokio::time::timeout(SNAPSHOT_TIMEOUT, newer).await;

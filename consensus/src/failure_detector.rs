@@ -88,7 +88,7 @@ fn followed_groups(host: &HostInner) -> BTreeMap<NodeId, (Peer, Vec<Group>)> {
 fn probe(group: &Group, node: NodeId, peer: &Peer, timeout: Duration) {
     let request = RequestBody::Probe(proto::Probe {});
     let response = group.peer(node, peer).call(Lane::Control, request, timeout);
-    let peers = Arc::clone(&group.inner.peers);
+    let peers = Arc::clone(&group.inner().peers);
     tokio::spawn(async move {
         if response.await.is_ok() {
             peers.detector.heard(node);

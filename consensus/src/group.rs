@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use openraft::alias::WatchReceiverOf;
 use openraft::async_runtime::WatchReceiver;
-use openraft::metrics::RaftServerMetrics;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -17,6 +16,8 @@ use tokio::time::Instant;
 use crate::commit_hold::CommitWanted;
 use crate::disk_room::{Admission, DiskRoom, SharedRoom};
 use crate::error::{MembershipError, ProposeError, ReadError};
+use crate::history_check::HistoryCheck;
+use crate::leadership::{LeadershipSender, Publisher};
 use crate::log_engine::GroupLog;
 use crate::membership::{self, Members, MembershipChange, MembershipVersion};
 use crate::metrics::{GroupCounters, GroupMetrics};
@@ -28,9 +29,9 @@ use crate::raft_network::{GroupPeer, PeerContext};
 use crate::read_index::{Barrier, ReadIndex};
 use crate::snapshot_transfer::SnapshotReceiver;
 use crate::state_machine_store::StateMachineStore;
-use crate::status::{self, GroupStatus, Leadership};
+use crate::status::{self, GroupStatus, Leadership, Role};
 use crate::takeover::Lease;
-use crate::types::{GroupId, NodeId, Peer, TypeConfig};
+use crate::types::{GroupId, NodeId, Peer};
 
 /// How often a transfer of leadership is asked for again: the first request may find the target
 /// a few entries short.
@@ -41,10 +42,17 @@ const SILENCE_MAX: Duration = Duration::from_secs(3);
 /// A replica of a group. Clones are the same replica.
 #[derive(Clone)]
 pub struct Group {
-    pub(crate) inner: Arc<GroupInner>,
+    slot: Arc<Slot>,
 }
 
-/// What [`Group::start`] puts together.
+/// What outlasts the rebuild of a stray replica.
+struct Slot {
+    id: GroupId,
+    leadership: watch::Receiver<Leadership>,
+    inner: RwLock<Arc<GroupInner>>,
+}
+
+/// What [`GroupInner::start`] puts together.
 pub(crate) struct GroupParts {
     pub(crate) id: GroupId,
     pub(crate) raft: RaftHandle,
@@ -55,6 +63,8 @@ pub(crate) struct GroupParts {
     pub(crate) commit_wanted: CommitWanted,
     pub(crate) room: Arc<SharedRoom>,
     pub(crate) lease: Arc<Lease>,
+    pub(crate) history: Arc<HistoryCheck>,
+    pub(crate) leadership: LeadershipSender,
 }
 
 pub(crate) struct GroupInner {
@@ -67,51 +77,82 @@ pub(crate) struct GroupInner {
     pub(crate) receiver: SnapshotReceiver,
     pub(crate) room: Arc<SharedRoom>,
     pub(crate) lease: Arc<Lease>,
+    pub(crate) history: Arc<HistoryCheck>,
+    pub(crate) publisher: Publisher,
+    /// Whether a rebuilt replica has taken the place of this one. Locked during each step of the rebuild.
+    pub(crate) is_replaced: tokio::sync::Mutex<bool>,
+    /// Whether the Raft was stopped for that, which is no failure.
+    pub(crate) is_restarting: AtomicBool,
+    pub(crate) reads: ReadIndex,
     proposer: Proposer,
-    reads: ReadIndex,
-    leadership: watch::Receiver<Leadership>,
     /// The last term in which the room of the majority was checked, and the time of the first check.
     room_checked: Mutex<(u64, Instant)>,
 }
 
-impl Group {
+impl GroupInner {
     /// Starts the tasks of a group around its running Raft, on `runtime`.
     pub(crate) fn start(parts: GroupParts, proposals: ProposalOptions, runtime: &Handle) -> Self {
-        let GroupParts { id, raft, log, state, peers, counters, commit_wanted, room, lease } = parts;
-        let proposer = Proposer::new(raft.clone(), proposals, counters.clone(), runtime.clone());
-        let (reads, rounds) = ReadIndex::new(id, raft.clone(), &peers, counters.clone(), commit_wanted, room.clone());
+        let GroupParts { id, raft, log, state, peers, counters, commit_wanted, room, lease, history, leadership } =
+            parts;
+        let proposer = Proposer::new(raft.clone(), proposals, counters.clone(), history.clone(), runtime.clone());
+        let (reads, rounds) =
+            ReadIndex::new(id, raft.clone(), &peers, counters.clone(), history.clone(), commit_wanted, room.clone());
         for round in rounds {
             runtime.spawn(round);
         }
-        let (sender, leadership) = watch::channel(status::leadership(&raft.server_metrics().borrow_watched()));
-        runtime.spawn(publish_leadership(raft.server_metrics(), sender));
-        let receiver = SnapshotReceiver::default();
-        let inner = GroupInner {
+        Self {
             id,
+            publisher: Publisher::start(&raft, leadership, runtime),
             raft,
             log,
             state,
             counters,
             peers,
-            receiver,
+            receiver: SnapshotReceiver::default(),
             room,
             lease,
+            history,
+            is_replaced: tokio::sync::Mutex::new(false),
+            is_restarting: AtomicBool::new(false),
             proposer,
             reads,
-            leadership,
             room_checked: Mutex::new((0, Instant::now())),
-        };
-        Self { inner: Arc::new(inner) }
+        }
+    }
+
+    pub(crate) fn is_quarantined(&self) -> bool {
+        self.state.snapshots().is_quarantined() || self.history.is_stray()
+    }
+}
+
+impl Group {
+    pub(crate) fn new(inner: GroupInner, leadership: watch::Receiver<Leadership>) -> Self {
+        Self { slot: Arc::new(Slot { id: inner.id, leadership, inner: RwLock::new(Arc::new(inner)) }) }
+    }
+
+    /// The running Raft and what belongs to it.
+    pub(crate) fn inner(&self) -> Arc<GroupInner> {
+        self.slot.inner.read().clone()
+    }
+
+    /// Puts a rebuilt replica in the place of a stray one.
+    pub(crate) fn set_inner(&self, inner: GroupInner) {
+        *self.slot.inner.write() = Arc::new(inner);
     }
 
     /// The group's id.
     pub fn id(&self) -> GroupId {
-        self.inner.id
+        self.slot.id
+    }
+
+    /// [`Host::enable_history_check`](crate::Host::enable_history_check) on this replica's host.
+    pub fn enable_history_check(&self) {
+        self.slot.inner.read().history.enable();
     }
 
     /// What the disk of this replica has room for.
     pub fn disk_room(&self) -> DiskRoom {
-        self.inner.room.get()
+        self.inner().room.get()
     }
 
     /// Which commands a majority of the voters has room for. Only the leader knows.
@@ -128,11 +169,12 @@ impl Group {
 
     /// What the voters that answer have room for, and the number of all voters.
     fn admissions(&self) -> (Vec<Admission>, usize) {
-        let room = &self.inner.room;
+        let inner = self.inner();
+        let room = &inner.room;
         let status = self.status();
         // A new leader has heard from nobody yet.
         let term_age = {
-            let mut checked = self.inner.room_checked.lock();
+            let mut checked = inner.room_checked.lock();
             if checked.0 != status.leadership.term {
                 *checked = (status.leadership.term, Instant::now());
             }
@@ -151,12 +193,12 @@ impl Group {
 
     /// Which commands the group takes while this node leads it. Its followers learn of a change with the next append.
     pub fn update_admission(&self) -> Admission {
-        let room = &self.inner.room;
+        let room = self.inner().room.clone();
         let majority = match room.has_short_peers() {
             true => self.majority_admission(),
             false => Admission::All,
         };
-        room.set_short(self.inner.id, majority != Admission::All);
+        room.set_short(self.slot.id, majority != Admission::All);
         majority.max(room.admission())
     }
 
@@ -177,7 +219,7 @@ impl Group {
         deadline: Instant,
     ) -> Result<Proposed, ProposeError> {
         let is_leader = {
-            let leadership = self.inner.leadership.borrow();
+            let leadership = self.slot.leadership.borrow();
             // Leadership gained is noticed late here, leadership of others is news worth passing on.
             if !leadership.here && leadership.leader.is_some() {
                 return Err(ProposeError::NotLeader { leader: leadership.leader.clone() });
@@ -190,7 +232,7 @@ impl Group {
         if is_leader && self.update_admission() > tier {
             return Err(ProposeError::DiskFull);
         }
-        self.inner.proposer.propose(payload, deadline).await
+        self.inner().proposer.propose(payload, deadline).await
     }
 
     /// Waits until this node's state reflects every command acknowledged anywhere before the call.
@@ -202,49 +244,49 @@ impl Group {
 
     /// Like [`Self::read_barrier`], with a choice of what to rely on.
     pub async fn read_barrier_by(&self, barrier: Barrier, deadline: Instant) -> Result<u64, ReadError> {
-        if self.is_quarantined() {
-            let reason = QUARANTINED.to_owned();
-            return Err(ReadError::Unavailable { reason });
-        }
-        if self.inner.reads.sole_member.is_current(&self.inner.raft) {
-            GroupCounters::add(&self.inner.counters.reads, 1);
+        let inner = self.inner();
+        let in_service = || match inner.is_quarantined() {
+            true => Err(ReadError::Unavailable { reason: QUARANTINED.to_owned() }),
+            false => Ok(()),
+        };
+        in_service()?;
+        if inner.reads.sole_member.is_current(&inner.raft) {
+            GroupCounters::add(&inner.counters.reads, 1);
             // A loop of reads must not keep its thread.
             tokio::task::coop::consume_budget().await;
-            return Ok(self.inner.state.applied_index());
+            return Ok(inner.state.applied_index());
         }
-        self.inner.reads.barrier(barrier, deadline).await
+        let passed = inner.reads.barrier(barrier, deadline).await;
+        in_service().and(passed)
     }
 
     /// Whether the local state reflects every acknowledged command without a barrier, because the group has no other member.
     pub fn is_always_current(&self) -> bool {
-        !self.is_quarantined() && self.inner.reads.sole_member.is_current(&self.inner.raft)
+        let inner = self.inner();
+        !inner.is_quarantined() && inner.reads.sole_member.is_current(&inner.raft)
     }
 
     /// Another member of this group.
     pub(crate) fn peer(&self, node: NodeId, peer: &Peer) -> GroupPeer {
-        let GroupInner { id, peers, counters, .. } = &*self.inner;
-        GroupPeer::new(peers.clone(), *id, counters.clone(), node, peer)
-    }
-
-    /// The read index for a follower's read.
-    pub(crate) fn reads(&self) -> &ReadIndex {
-        &self.inner.reads
+        let inner = self.inner();
+        GroupPeer::new(inner.peers.clone(), inner.id, inner.counters.clone(), inner.history.clone(), node, peer)
     }
 
     /// The group as seen from here.
     pub fn status(&self) -> GroupStatus {
-        let leadership = self.inner.leadership.borrow().clone();
-        status::status(
-            self.inner.id,
-            &self.inner.raft.metrics().borrow_watched(),
-            leadership,
-            self.inner.log.flushed().ok().flatten().map(|id| id.index),
-        )
+        let leadership = self.slot.leadership.borrow().clone();
+        let inner = self.inner();
+        let flushed = inner.log.flushed().ok().flatten().map(|id| id.index);
+        let mut status = status::status(inner.id, &inner.raft.metrics().borrow_watched(), leadership, flushed);
+        if inner.is_restarting.load(Ordering::Acquire) {
+            (status.role, status.failure) = (Role::Learner, None);
+        }
+        status
     }
 
     /// Whether this node is a member, voting or not. Costs far less than the whole [status](Self::status).
     pub fn is_member(&self) -> bool {
-        let metrics = self.inner.raft.metrics();
+        let metrics = self.inner().raft.metrics();
         let metrics = metrics.borrow_watched();
         let members = metrics.membership_config.membership();
         members.get_node(&metrics.id).is_some()
@@ -252,20 +294,20 @@ impl Group {
 
     /// Counters since the group was opened.
     pub fn metrics(&self) -> GroupMetrics {
-        self.inner.counters.read()
+        self.inner().counters.read()
     }
 
     /// Who leads, and every change of it.
     pub fn watch_leader(&self) -> watch::Receiver<Leadership> {
-        self.inner.leadership.clone()
+        self.slot.leadership.clone()
     }
 
     /// Makes this node and `members` the first members of a new group, durably. On one node, once.
     pub async fn bootstrap(&self, members: BTreeMap<NodeId, Peer>) -> Result<(), MembershipError> {
-        membership::bootstrap(&self.inner.raft, members).await?;
+        membership::bootstrap(&self.inner().raft, members).await?;
         // Raft says yes when it has submitted the membership. Lost with the power, it leaves a group in
         // which nobody may stand for election.
-        let synced = self.inner.log.sync().await;
+        let synced = self.inner().log.sync().await;
         synced.map_err(|_| MembershipError::Stopped)
     }
 
@@ -277,9 +319,9 @@ impl Group {
         deadline: Instant,
     ) -> BoxFuture<'_, Result<Members, MembershipError>> {
         if matches!(change, MembershipChange::AddLearner(..)) {
-            self.inner.reads.sole_member.end();
+            self.inner().reads.sole_member.end();
         }
-        Box::pin(async move { membership::change(&self.inner.raft, change, expected, deadline).await })
+        Box::pin(async move { membership::change(&self.inner().raft, change, expected, deadline).await })
     }
 
     /// Starts to send the log to a new member that does not vote yet.
@@ -330,7 +372,7 @@ impl Group {
             if !self.status().members.voters.contains(&to) {
                 return Err(MembershipError::UnknownMember { node: to });
             }
-            self.inner.raft.trigger().transfer_leader(to).await.map_err(|_| MembershipError::Stopped)?;
+            self.inner().raft.trigger().transfer_leader(to).await.map_err(|_| MembershipError::Stopped)?;
             let retry = Instant::now() + TRANSFER_RETRY;
             let elected = leadership.wait_for(|now| now.leader.as_ref().is_some_and(|(leader, _)| *leader == to));
             match tokio::time::timeout_at(retry.min(deadline), elected).await {
@@ -346,36 +388,11 @@ impl Group {
 
     /// Takes a snapshot, after which the log may be purged up to it. Returns before it is complete.
     pub async fn trigger_snapshot(&self) -> Result<(), MembershipError> {
-        self.inner.raft.trigger().snapshot().await.map_err(|_| MembershipError::Stopped)
+        self.inner().raft.trigger().snapshot().await.map_err(|_| MembershipError::Stopped)
     }
 
     /// Drops log entries up to `index`, as far as a snapshot holds them.
     pub async fn purge_log(&self, index: u64) -> Result<(), MembershipError> {
-        self.inner.raft.trigger().purge_log(index).await.map_err(|_| MembershipError::Stopped)
+        self.inner().raft.trigger().purge_log(index).await.map_err(|_| MembershipError::Stopped)
     }
-}
-
-/// Follows openraft's view of the leader until the group stops; then nobody leads, as far as this
-/// node can tell.
-async fn publish_leadership(
-    mut changes: WatchReceiverOf<TypeConfig, RaftServerMetrics<TypeConfig>>,
-    sender: watch::Sender<Leadership>,
-) {
-    loop {
-        let now = status::leadership(&changes.borrow_and_update());
-        publish(&sender, now);
-        if changes.changed().await.is_err() {
-            let term = sender.borrow().term;
-            publish(&sender, Leadership { leader: None, term, here: false });
-            return;
-        }
-    }
-}
-
-fn publish(sender: &watch::Sender<Leadership>, now: Leadership) {
-    sender.send_if_modified(|published| {
-        let changed = *published != now;
-        *published = now;
-        changed
-    });
 }

@@ -7,6 +7,7 @@ use crate::failure_detector::{self, FailureDetector};
 use crate::membership;
 use crate::takeover::Lease;
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once, Weak};
 use std::time::Duration;
@@ -15,6 +16,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::{Mutex, RwLock};
 use tokio::runtime::{Handle, Runtime};
+use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
@@ -24,8 +26,10 @@ use crate::commit_hold::CommitWanted;
 use crate::compaction;
 use crate::disk_room::{Admission, DiskRoom, SharedRoom};
 use crate::error::HostError;
-use crate::group::{Group, GroupParts};
-use crate::log_engine::LogEngine;
+use crate::group::{Group, GroupInner, GroupParts};
+use crate::history_check::HistoryCheck;
+use crate::leadership::LeadershipSender;
+use crate::log_engine::{GroupLog, LogEngine};
 use crate::metrics::GroupCounters;
 use crate::options::{HostOptions, RaftRuntime};
 use crate::peer_handler;
@@ -33,8 +37,10 @@ use crate::peer_network::{Parties, PeerHandler, PeerRequest, PeerResponse};
 use crate::peer_service::{PeerService, peer_service};
 use crate::raft::{self, RaftHandle};
 use crate::raft_network::{NetworkFactory, PeerContext};
+use crate::snapshot::HistoryFiles;
 use crate::state_machine::StateMachine;
 use crate::state_machine_store::StateMachineStore;
+use crate::status::Leadership;
 use crate::types::{GroupId, NodeId, Peer};
 use crate::wire::{Reason, proto, refused};
 
@@ -48,15 +54,16 @@ pub struct Host {
 }
 
 pub(crate) struct HostInner {
-    options: HostOptions,
+    pub(crate) options: HostOptions,
     pub(crate) peers: Arc<PeerContext>,
     log: LogEngine,
     groups: RwLock<BTreeMap<GroupId, Group>>,
     room: Arc<SharedRoom>,
-    /// Serialises opening and closing of groups.
-    opening: tokio::sync::Mutex<()>,
+    /// Serialises opening, closing and rebuilding of groups.
+    pub(crate) opening: tokio::sync::Mutex<()>,
     stopped: AtomicBool,
     fast_failover: Once,
+    checks_history: Arc<AtomicBool>,
     tasks: Mutex<Vec<(&'static str, JoinHandle<()>)>>,
     runtime: Handle,
     /// The threads themselves, when they are ours.
@@ -109,6 +116,7 @@ impl Host {
             opening: tokio::sync::Mutex::new(()),
             stopped: AtomicBool::new(false),
             fast_failover: Once::new(),
+            checks_history: Arc::default(),
             tasks: Mutex::default(),
             own_runtime: Mutex::new(own_runtime),
             runtime,
@@ -134,6 +142,17 @@ impl Host {
                 inner.runtime.spawn(failure_detector::run(Arc::downgrade(inner), inner.options.raft.clone()));
             inner.tasks.lock().push(("raft-failover", detector));
         });
+    }
+
+    /// Begins a hash chain over each group's log with the next entry that this node proposes. From there on, members
+    /// check that they share a history, and one that does not is rebuilt. All members must be able to read such entries.
+    pub fn enable_history_check(&self) {
+        self.inner.checks_history.store(true, Ordering::Relaxed);
+    }
+
+    /// The folder for [`discarded_replicas`](crate::discarded_replicas).
+    pub fn discarded_dir(&self) -> PathBuf {
+        self.inner.options.discarded_dir.clone()
     }
 
     /// This node's id.
@@ -223,7 +242,7 @@ impl Host {
         let _opening = self.inner.opening.lock().await;
         let group = self.inner.groups.write().remove(&id);
         if let Some(group) = group {
-            drop(group.inner.raft.shutdown().await);
+            drop(group.inner().raft.shutdown().await);
         }
     }
 
@@ -236,6 +255,9 @@ impl Host {
         if self.inner.groups.read().contains_key(&id) {
             return Err(HostError::AlreadyOpen(id));
         }
+        // Whatever history it holds is the group's from now on.
+        let files = HistoryFiles(self.inner.snapshot_dir(id));
+        run_blocking(move || files.set_stray(false)).await??;
         let log = self.inner.log.group(id);
         Ok(membership::force_single(log, self.node_id(), own).await?)
     }
@@ -246,7 +268,7 @@ impl Host {
         self.inner.stopped.store(true, Ordering::Release);
         let groups = std::mem::take(&mut *self.inner.groups.write());
         for group in groups.values() {
-            drop(group.inner.raft.shutdown().await);
+            drop(group.inner().raft.shutdown().await);
         }
         if let Err(error) = self.inner.log.close().await {
             tracing::debug!(%error, "close the log");
@@ -262,8 +284,8 @@ impl Host {
         // First, so that peers are refused at the door: a stopped Raft logs an error for each message that still reaches it.
         self.inner.groups.write().clear();
         for group in &groups {
-            drop(group.inner.raft.shutdown().await);
-            group.inner.state.flush().await?;
+            drop(group.inner().raft.shutdown().await);
+            group.inner().state.flush().await?;
         }
         self.inner.log.close().await?;
         Ok(())
@@ -298,17 +320,38 @@ impl HostInner {
         self.groups.read().values().cloned().collect()
     }
 
-    async fn open(&self, id: GroupId, state: Arc<dyn StateMachine>) -> Result<Group, HostError> {
+    fn snapshot_dir(&self, id: GroupId) -> PathBuf {
+        self.options.snapshot_dir.join(id.0.to_string())
+    }
+
+    async fn open(self: &Arc<Self>, id: GroupId, state: Arc<dyn StateMachine>) -> Result<Group, HostError> {
         let options = &self.options;
         let log = self.log.group(id);
         let opening = {
             let (log, apply, snapshots) = (log.clone(), options.apply.clone(), options.snapshots.clone());
-            let folder = options.snapshot_dir.join(id.0.to_string());
+            let folder = self.snapshot_dir(id);
             move || StateMachineStore::open(log, state, folder, apply, snapshots)
         };
         let state = run_blocking(opening).await??;
+        let (sender, mut leadership) = watch::channel(Leadership::default());
+        let inner = self.start_raft(log, state, Arc::new(sender)).await?;
+        // So that the first leadership is not taken for a change.
+        leadership.mark_unchanged();
+        Ok(Group::new(inner, leadership))
+    }
+
+    /// Starts a Raft on a group's log and state.
+    pub(crate) async fn start_raft(
+        self: &Arc<Self>,
+        log: GroupLog,
+        state: StateMachineStore,
+        leadership: LeadershipSender,
+    ) -> Result<GroupInner, HostError> {
+        let (id, options, is_stray) = (log.id(), &self.options, state.is_marked_stray()?);
+        let history =
+            Arc::new(HistoryCheck::new(Arc::downgrade(self), log.clone(), self.checks_history.clone(), is_stray));
         let config = Arc::new(openraft::Config {
-            enable_elect: !state.snapshots().is_quarantined(),
+            enable_elect: !is_stray && !state.snapshots().is_quarantined(),
             ..(*raft::config(id, &options.raft, &options.compaction)?).clone()
         });
         let counters = Arc::new(GroupCounters::default());
@@ -318,6 +361,7 @@ impl HostInner {
             self.peers.clone(),
             id,
             counters.clone(),
+            history.clone(),
             commit_wanted.clone(),
             state.snapshots().clone(),
             lease.clone(),
@@ -335,8 +379,10 @@ impl HostInner {
             commit_wanted,
             room: self.room.clone(),
             lease,
+            history,
+            leadership,
         };
-        Ok(Group::start(parts, options.proposals.clone(), &self.runtime))
+        Ok(GroupInner::start(parts, options.proposals.clone(), &self.runtime))
     }
 }
 
@@ -394,10 +440,10 @@ impl HostInner {
     /// Whoever has just connected to us can be spoken to: do not sit out a pause from when it was away.
     fn peer_alive(&self, peer: NodeId) {
         self.options.network.peer_alive(peer);
-        let leading: Vec<Group> = self.groups().into_iter().filter(|group| group.inner.raft.is_leader()).collect();
+        let leading: Vec<Group> = self.groups().into_iter().filter(|group| group.inner().raft.is_leader()).collect();
         self.runtime.spawn(async move {
             for group in leading {
-                drop(group.inner.raft.trigger().reset_backoff([peer]).await);
+                drop(group.inner().raft.trigger().reset_backoff([peer]).await);
             }
         });
     }

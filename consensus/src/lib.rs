@@ -3,8 +3,8 @@
 //!
 //! # Map
 //! * **Entrance**: `host` holds a node's groups; `group` is one replica: propose, read, look, change
-//!   members. `options` has every limit and timing, `error` what callers are told, `status` and
-//!   `metrics` what operators see.
+//!   members. `options` has every limit and timing, `error` what callers are told, `status`,
+//!   `leadership` and `metrics` what operators see.
 //! * **Writing**: `proposer` gathers commands into entries; `log_engine` syncs the entries of all groups
 //!   with one writer; `state_machine_store` applies them to a [`StateMachine`]. `disk_room` is what
 //!   happens before the disk is full.
@@ -15,6 +15,8 @@
 //!   that stands in the way of a majority. `failure_detector` notices a silent leader, and `takeover` replaces it.
 //! * **Long run**: `membership` changes members, `compaction` flushes, takes snapshots and shortens
 //!   logs, `snapshot` keeps them as files, `snapshot_transfer` carries them, `straggler` says who needs one.
+//! * **Wrong replicas**: `quarantine` replaces a state that was damaged. `chain` hashes the log, `history_check` compares
+//!   chains on appends, votes and reads, and `stray` rebuilds a replica that holds another history.
 //! * **Simulation**: `determinism` makes a thread repeatable; `executor` and `watch_channel` are what
 //!   openraft runs on, so that it is repeatable too.
 //! * `mutant` has deliberate bugs that no release has; `raft` configures openraft, `types` names its types, `codec` and
@@ -30,12 +32,15 @@
 //! * A log that has lost what was synced, and so acknowledged, is refused, as far as its watermark
 //!   knows: after a loss of power it may miss the last tenth of a second. What is lost unnoticed the leader
 //!   sends again; until then it is on one disk less than was promised.
+//! * After [`Host::enable_history_check`], no replica mixes two histories, even if disks return to snapshots. One that
+//!   holds what the majority lacks is copied, and then rebuilt.
 //! * A peer of another cluster, or one mistaken for another node, is refused before it is heard.
 //! * No type of openraft appears in this interface.
 
 #![forbid(unsafe_code)]
 
 mod blocking_thread;
+mod chain;
 mod check_quorum;
 mod codec;
 mod commit_hold;
@@ -48,7 +53,9 @@ mod executor;
 mod failure_detector;
 mod group;
 mod grpc_network;
+mod history_check;
 mod host;
+mod leadership;
 mod log_engine;
 mod membership;
 mod metrics;
@@ -72,6 +79,7 @@ mod state_machine;
 mod state_machine_store;
 mod status;
 mod straggler;
+mod stray;
 mod takeover;
 mod types;
 mod watch_channel;
@@ -105,7 +113,7 @@ pub use proposer::Proposed;
 pub use read_index::Barrier;
 pub use records::applied_index;
 pub use sim_network::{SimFaults, SimNetwork};
-pub use snapshot::SnapshotOptions;
+pub use snapshot::{DiscardedReplica, SnapshotOptions, discarded_replicas};
 pub use state_machine::{Command, StateMachine};
 pub use state_machine_store::ApplyOptions;
 pub use status::{FollowerStatus, GroupStatus, Leadership, Role};

@@ -187,6 +187,8 @@ pub struct HostOptions {
     pub transfer: TransferOptions,
     /// Folder for the groups' snapshots, a folder each; on the file system of the states.
     pub snapshot_dir: PathBuf,
+    /// Folder for the copies of replicas that held another history than their group; on the same file system.
+    pub discarded_dir: PathBuf,
     /// Where Raft runs.
     pub runtime: RaftRuntime,
 }
@@ -204,6 +206,7 @@ impl HostOptions {
             apply: ApplyOptions::default(),
             snapshots: SnapshotOptions::default(),
             transfer: TransferOptions::default(),
+            discarded_dir: snapshot_dir.with_file_name("discarded"),
             snapshot_dir,
             runtime: RaftRuntime::Own { threads: 2 },
         }

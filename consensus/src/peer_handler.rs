@@ -1,31 +1,38 @@
 //! What a group answers to its peers.
 
-use crate::quarantine::QUARANTINED;
-use crate::takeover;
 use openraft::errors::RaftError;
+use openraft::raft::VoteResponse;
 
 use crate::disk_room::DiskRoom;
 use crate::group::Group;
+use crate::quarantine::QUARANTINED;
 use crate::types::{NodeId, TypeConfig};
 use crate::wire::{self, Malformed, Reason, RequestBody, ResponseBody, proto, refused};
+use crate::{stray, takeover};
 
 /// Answers one request. The first poll hands it to Raft, which fixes its place in the order.
 pub(crate) async fn answer(group: &Group, from: NodeId, body: Option<RequestBody>) -> ResponseBody {
+    let inner = group.inner();
     let result = match body {
-        Some(RequestBody::Append(_) | RequestBody::SnapshotInstall(_)) if !group.inner.lease.renew() => {
+        Some(RequestBody::Append(_) | RequestBody::SnapshotInstall(_)) if !inner.lease.renew() => {
             Err(Refusal { reason: Reason::Busy, detail: "this node is voting for a new leader".to_owned() })
         }
         Some(RequestBody::Probe(_)) => Ok(ResponseBody::Welcome(proto::Welcome {})),
         Some(RequestBody::Append(append)) => append_entries(group, append).await,
         Some(RequestBody::Vote(vote)) => self::vote(group, &vote, false).await,
         Some(RequestBody::PreVote(vote)) => self::vote(group, &vote, true).await,
-        Some(RequestBody::ReadIndex(read)) => Ok(group.reads().index_for_follower(read.lease).await),
+        Some(RequestBody::ReadIndex(read)) => Ok(inner.reads.index_for_follower(read.lease).await),
         Some(RequestBody::TransferLeader(_)) if group.is_quarantined() => Err(quarantined()),
         Some(RequestBody::TransferLeader(transfer)) => transfer_leader(group, &transfer).await,
-        Some(RequestBody::SnapshotOffer(_)) if group.inner.room.get() != DiskRoom::Enough => Err(no_room()),
-        Some(RequestBody::SnapshotOffer(offer)) => group.inner.receiver.offered(group, from, offer).await,
-        Some(RequestBody::SnapshotPart(part)) => group.inner.receiver.part(group, part).await,
-        Some(RequestBody::SnapshotInstall(install)) => group.inner.receiver.install(group, install).await,
+        Some(RequestBody::SnapshotOffer(_)) if inner.room.get() != DiskRoom::Enough => Err(no_room()),
+        Some(RequestBody::SnapshotOffer(offer)) => inner.receiver.offered(group, from, offer).await,
+        Some(RequestBody::SnapshotPart(part)) => inner.receiver.part(group, part).await,
+        Some(RequestBody::SnapshotInstall(install)) => inner.receiver.install(group, install).await,
+        Some(RequestBody::CheckHistory(check)) => match inner.history.follow(check.history.as_ref(), None, &[]) {
+            Ok(()) => Ok(ResponseBody::Welcome(proto::Welcome {})),
+            Err(refusal) => Ok(ResponseBody::Diverged(refusal)),
+        },
+        Some(RequestBody::Discard(discard)) => Box::pin(stray::discard(group, from, discard)).await,
         Some(RequestBody::Hello(_)) | None => Err(Malformed("unknown peer request type").into()),
     };
     result.unwrap_or_else(|refusal| refused(refusal.reason, refusal.detail))
@@ -51,20 +58,28 @@ impl From<RaftError<TypeConfig>> for Refusal {
 
 pub(crate) type Answer = Result<ResponseBody, Refusal>;
 
-async fn append_entries(group: &Group, append: proto::Append) -> Answer {
-    let from_reserve = append.from_reserve;
+async fn append_entries(group: &Group, mut append: proto::Append) -> Answer {
+    let inner = group.inner();
+    let (from_reserve, history) = (append.from_reserve, append.history.take());
     let request = wire::append_from_wire(append)?;
-    group.reads().set_leader_uses_reserve(from_reserve);
+    if let Err(refusal) = inner.history.follow(history.as_ref(), request.prev_log_id, &request.entries) {
+        // A leader that has been deposed lacks committed entries too. Raft rejects it, and tells it so.
+        let is_deposed = takeover::current_vote(group) > request.vote;
+        if !is_deposed {
+            return Ok(ResponseBody::Diverged(refusal));
+        }
+    }
+    inner.reads.set_leader_uses_reserve(from_reserve);
     // A heartbeat has no entries, and goes on to tell who leads.
-    if !request.entries.is_empty() && !group.inner.room.takes_entries(from_reserve) {
+    if !request.entries.is_empty() && !inner.room.takes_entries(from_reserve) {
         return Err(no_room());
     }
     if !request.entries.is_empty() && group.is_quarantined() {
         return Err(quarantined());
     }
-    let response = group.inner.raft.append_entries(request).await?;
+    let response = inner.raft.append_entries(request).await?;
     let mut reply = wire::append_reply_to_wire(&response);
-    reply.admission = group.inner.room.admission() as u32;
+    reply.admission = inner.room.admission() as u32;
     Ok(ResponseBody::Append(reply))
 }
 
@@ -77,25 +92,27 @@ fn no_room() -> Refusal {
 }
 
 async fn vote(group: &Group, vote: &proto::Vote, only_asking: bool) -> Answer {
-    let current = takeover::current_vote(group);
+    let (inner, current) = (group.inner(), takeover::current_vote(group));
     let mut request = wire::vote_request_from_wire(vote, current)?;
-    let response = if only_asking && vote.takeover {
+    let response = if !inner.history.may_vote(&request.vote, vote.lineage.as_ref(), request.last_log_id) {
+        VoteResponse::new(current, takeover::last_log(group), false)
+    } else if only_asking && vote.takeover {
         takeover::answer_poll(group, &request)
     } else if only_asking {
-        group.inner.raft.pre_vote(request).await?
+        inner.raft.pre_vote(request).await?
     } else {
-        let expired = vote.takeover.then(|| group.inner.lease.expired()).flatten();
+        let expired = vote.takeover.then(|| inner.lease.expired()).flatten();
         if expired.is_some() {
             request.leadership_transfer_from = Some(current);
         }
-        group.inner.raft.vote(request).await?
+        inner.raft.vote(request).await?
     };
     Ok(ResponseBody::Vote(wire::vote_reply_to_wire(&response)))
 }
 
 async fn transfer_leader(group: &Group, transfer: &proto::TransferLeader) -> Answer {
     let request = wire::transfer_from_wire(transfer)?;
-    let reply = match group.inner.raft.handle_transfer_leader(request).await {
+    let reply = match group.inner().raft.handle_transfer_leader(request).await {
         Ok(Ok(())) => proto::TransferLeaderReply { accepted: true, detail: String::new() },
         Ok(Err(error)) => proto::TransferLeaderReply { accepted: false, detail: error.to_string() },
         Err(fatal) => {

@@ -21,6 +21,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::error::{ProposeError, UnknownReason};
+use crate::history_check::HistoryCheck;
 use crate::metrics::GroupCounters;
 use crate::options::ProposalOptions;
 use crate::raft::RaftHandle;
@@ -67,6 +68,7 @@ struct Shared {
     raft: RaftHandle,
     options: ProposalOptions,
     counters: Arc<GroupCounters>,
+    history: Arc<HistoryCheck>,
     /// For gathering that starts outside of any runtime, on the apply thread.
     runtime: Handle,
     line: Mutex<Line>,
@@ -131,9 +133,10 @@ impl Proposer {
         raft: RaftHandle,
         options: ProposalOptions,
         counters: Arc<GroupCounters>,
+        history: Arc<HistoryCheck>,
         runtime: Handle,
     ) -> Self {
-        Self { shared: Arc::new(Shared { raft, options, counters, runtime, line: Mutex::default() }) }
+        Self { shared: Arc::new(Shared { raft, options, counters, history, runtime, line: Mutex::default() }) }
     }
 
     pub(crate) async fn propose(&self, payload: Bytes, deadline: Instant) -> Outcome {
@@ -212,7 +215,8 @@ impl Shared {
     }
 
     async fn submit(self: Arc<Self>, proposals: Vec<Proposal>) {
-        let batch = Batch::pack(proposals.iter().map(|proposal| &proposal.payload));
+        let batch =
+            Batch::pack_stamped(proposals.iter().map(|proposal| &proposal.payload), self.history.proposal_stamp());
         GroupCounters::add(&self.counters.entries, 1);
         GroupCounters::add(&self.counters.commands, proposals.len() as u64);
         GroupCounters::add(&self.counters.command_bytes, batch.size_bytes() as u64);

@@ -52,11 +52,10 @@ pub(crate) fn config(
         backoff: Some(REPLICATION_BACKOFF.to_owned()),
         // State is applied without waiting for the disk, so a restarted leader must be elected anew.
         enable_leader_restore: Some(false),
-        // Otherwise a refusal that is older than the agreement it arrives after (the network may change
-        // their order) leaves openraft with a follower whose log it takes to end before where it knows it
-        // to match: it sends the same snapshot for ever (simulation, seed 1174). And a follower whose log
-        // lost its end (see the log engine's watermark) would be offered what comes after it until another
-        // node leads. What is committed stays so either way.
+        // A follower's log does go back: when its disk returns to a snapshot, when it loses its end (see the log
+        // engine's watermark), and when it is rebuilt. Without this, such a follower stops its leader or is offered
+        // what comes after the missing entries. It also covers a refusal that the network delivers after a later
+        // agreement. What is committed stays so either way, and `history_check` keeps histories apart.
         allow_log_reversion: Some(true),
         ..Config::default()
     };

@@ -24,17 +24,21 @@ use parking_lot::RwLock;
 use crate::commit_hold::{CommitWanted, hold_commits};
 use crate::disk_room::{Admission, SharedRoom};
 use crate::failure_detector::FailureDetector;
+use crate::history_check::HistoryCheck;
 use crate::metrics::GroupCounters;
 use crate::peer_network::{ClusterId, Lane, Parties, PeerError, PeerNetwork, PeerRequest};
 use crate::snapshot::{SnapshotData, SnapshotStore};
 use crate::snapshot_transfer;
 use crate::straggler::Straggler;
+use crate::stray;
 use crate::takeover::Lease;
 use crate::types::{GroupId, NodeId, Peer, TypeConfig};
 use crate::wire::{self, Malformed, RequestBody, ResponseBody, proto};
 use crate::{RaftOptions, TransferOptions};
 
 type RpcError = RPCError<TypeConfig>;
+
+pub(crate) const DIVERGED: &str = "the member may have another history";
 
 /// What all groups of a host share to reach their peers.
 pub(crate) struct PeerContext {
@@ -57,6 +61,7 @@ pub(crate) struct GroupPeer {
     context: Arc<PeerContext>,
     group: GroupId,
     counters: Arc<GroupCounters>,
+    pub(crate) history: Arc<HistoryCheck>,
     target: NodeId,
     /// From the membership; used unless the context knows better.
     address: String,
@@ -67,10 +72,11 @@ impl GroupPeer {
         context: Arc<PeerContext>,
         group: GroupId,
         counters: Arc<GroupCounters>,
+        history: Arc<HistoryCheck>,
         target: NodeId,
         peer: &Peer,
     ) -> Self {
-        Self { context, group, counters, target, address: peer.address.clone() }
+        Self { context, group, counters, history, target, address: peer.address.clone() }
     }
 
     pub(crate) fn counters(&self) -> &GroupCounters {
@@ -103,6 +109,7 @@ impl GroupPeer {
     fn append_body(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<RequestBody, Malformed> {
         let mut append = wire::append_to_wire(request)?;
         append.from_reserve = self.context.room.uses_reserve(self.group);
+        append.history = self.history.recent(request.vote.leader_id.term, request.prev_log_id);
         Ok(RequestBody::Append(append))
     }
 
@@ -122,7 +129,7 @@ impl GroupPeer {
         request: &AppendEntriesRequest<TypeConfig>,
         timeout: Duration,
     ) -> impl Future<Output = Result<(AppendResult<TypeConfig>, bool), RpcError>> + Send + use<> {
-        let previous = request.prev_log_id;
+        let (vote, previous) = (request.vote, request.prev_log_id);
         let last = request.last_log_id();
         let reign = (self.group, request.vote.leader_id.term);
         let sent = if lane == Lane::Control && self.context.silent.read().contains(&reign) {
@@ -138,6 +145,10 @@ impl GroupPeer {
             let answer = answer.map_err(|error| peer.failed(RPCTypes::AppendEntries, &error))?;
             let reply = match answer {
                 ResponseBody::Append(reply) => reply,
+                ResponseBody::Diverged(refusal) => {
+                    stray::report(&peer.history, peer.group, peer.target, vote, refusal);
+                    return Err(RPCError::Unreachable(Unreachable::from_string(DIVERGED)));
+                }
                 other => return Err(unexpected(&other)),
             };
             peer.context.room.set_of_peer(peer.target, Admission::from_number(reply.admission));
@@ -168,6 +179,7 @@ pub(crate) struct NetworkFactory {
     context: Arc<PeerContext>,
     group: GroupId,
     counters: Arc<GroupCounters>,
+    history: Arc<HistoryCheck>,
     commit_wanted: CommitWanted,
     snapshots: Arc<SnapshotStore>,
     lease: Arc<Lease>,
@@ -178,15 +190,17 @@ impl NetworkFactory {
         context: Arc<PeerContext>,
         group: GroupId,
         counters: Arc<GroupCounters>,
+        history: Arc<HistoryCheck>,
         commit_wanted: CommitWanted,
         snapshots: Arc<SnapshotStore>,
         lease: Arc<Lease>,
     ) -> Self {
-        Self { context, group, counters, commit_wanted, snapshots, lease }
+        Self { context, group, counters, history, commit_wanted, snapshots, lease }
     }
 
     fn client(&self, target: NodeId, peer: &Peer, append_lane: Lane) -> GroupNetwork {
-        let peer = GroupPeer::new(self.context.clone(), self.group, self.counters.clone(), target, peer);
+        let peer =
+            GroupPeer::new(self.context.clone(), self.group, self.counters.clone(), self.history.clone(), target, peer);
         GroupNetwork {
             peer,
             append_lane,
@@ -282,7 +296,8 @@ impl RaftNetworkV2<TypeConfig> for GroupNetwork {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        let body = RequestBody::Vote(self.lease.vote_to_wire(&rpc));
+        let body =
+            RequestBody::Vote(proto::Vote { lineage: self.peer.history.lineage(), ..self.lease.vote_to_wire(&rpc) });
         match self.peer.call(Lane::Control, body, option.soft_ttl()).await {
             Ok(ResponseBody::Vote(reply)) => wire::vote_reply_from_wire(&reply).map_err(malformed),
             Ok(other) => Err(unexpected(&other)),
@@ -295,7 +310,10 @@ impl RaftNetworkV2<TypeConfig> for GroupNetwork {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        let body = RequestBody::PreVote(wire::vote_request_to_wire(&rpc));
+        let body = RequestBody::PreVote(proto::Vote {
+            lineage: self.peer.history.lineage(),
+            ..wire::vote_request_to_wire(&rpc)
+        });
         match self.peer.call(Lane::Control, body, option.soft_ttl()).await {
             Ok(ResponseBody::Vote(reply)) => wire::vote_reply_from_wire(&reply).map_err(malformed),
             Ok(other) => Err(unexpected(&other)),
@@ -313,7 +331,7 @@ impl RaftNetworkV2<TypeConfig> for GroupNetwork {
         tokio::select! {
             biased;
             closed = cancel => Err(StreamingError::Closed(closed)),
-            sent = snapshot_transfer::send(&self.peer, vote, snapshot) => match sent {
+            sent = snapshot_transfer::send(&self.peer, vote, snapshot, None) => match sent {
                 Ok(vote) => Ok(SnapshotResponse::new(vote)),
                 Err(error) => {
                     tracing::warn!(group = %self.peer.group, to = self.peer.target, %error, "snapshot not delivered");

@@ -19,9 +19,11 @@ use tokio::time::Instant;
 use crate::commit_hold::CommitWanted;
 use crate::disk_room::SharedRoom;
 use crate::error::ReadError;
+use crate::history_check::HistoryCheck;
 use crate::metrics::GroupCounters;
 use crate::mutant;
 use crate::peer_network::Lane;
+use crate::quarantine::QUARANTINED;
 use crate::raft::RaftHandle;
 use crate::raft_network::{GroupPeer, PeerContext};
 use crate::sole_member::SoleMember;
@@ -61,6 +63,7 @@ type RoundResult = Result<u64, RoundError>;
 pub(crate) struct ReadIndex {
     raft: RaftHandle,
     counters: Arc<GroupCounters>,
+    history: Arc<HistoryCheck>,
     rounds: BTreeMap<bool, mpsc::Sender<oneshot::Sender<RoundResult>>>,
     commit_wanted: CommitWanted,
     room: Arc<SharedRoom>,
@@ -76,6 +79,7 @@ impl ReadIndex {
         raft: RaftHandle,
         peers: &Arc<PeerContext>,
         counters: Arc<GroupCounters>,
+        history: Arc<HistoryCheck>,
         commit_wanted: CommitWanted,
         room: Arc<SharedRoom>,
     ) -> (Self, Vec<impl Future<Output = ()> + Send + 'static>) {
@@ -83,7 +87,14 @@ impl ReadIndex {
         let mut tasks = Vec::new();
         for lease in [false, true] {
             let (sender, waiting) = mpsc::channel(ROUND_MAX_READS);
-            let round = Round { group, raft: raft.clone(), peers: peers.clone(), counters: counters.clone(), lease };
+            let round = Round {
+                group,
+                raft: raft.clone(),
+                peers: peers.clone(),
+                counters: counters.clone(),
+                history: history.clone(),
+                lease,
+            };
             rounds.insert(lease, sender);
             tasks.push(run_rounds(round, waiting));
         }
@@ -91,6 +102,7 @@ impl ReadIndex {
             Self {
                 raft,
                 counters,
+                history,
                 rounds,
                 commit_wanted,
                 room,
@@ -107,6 +119,9 @@ impl ReadIndex {
         GroupCounters::add(&self.counters.reads, 1);
         let attempts = async {
             loop {
+                if self.history.is_stray() {
+                    return Err(ReadError::Unavailable { reason: QUARANTINED.to_owned() });
+                }
                 match self.index(barrier == Barrier::Lease).await? {
                     Ok(index) => return self.applied(index).await,
                     Err(_) => tokio::time::sleep(RETRY_PAUSE).await,
@@ -131,7 +146,10 @@ impl ReadIndex {
         // The follower waits until it has applied what this index covers.
         self.commit_wanted.release();
         match self.index(lease).await {
-            Ok(Ok(index)) => ResponseBody::ReadIndex(proto::ReadIndexReply { index }),
+            Ok(Ok(index)) => {
+                let term = self.raft.server_metrics().borrow_watched().vote.leader_id.term;
+                ResponseBody::ReadIndex(proto::ReadIndexReply { index, history: self.history.recent(term, None) })
+            }
             Ok(Err(reason)) => refused(Reason::NoQuorum, reason, None),
             Err(ReadError::Overloaded) => refused(Reason::Busy, "too many reads are queued".to_owned(), None),
             Err(_) => refused(Reason::Stopped, String::new(), None),
@@ -219,6 +237,7 @@ struct Round {
     raft: RaftHandle,
     peers: Arc<PeerContext>,
     counters: Arc<GroupCounters>,
+    history: Arc<HistoryCheck>,
     lease: bool,
 }
 
@@ -253,7 +272,8 @@ impl Round {
         if leader == self.peers.node_id {
             return Err(RoundError::Transient("this node is about to become the leader".to_owned()));
         }
-        let asked = GroupPeer::new(self.peers.clone(), self.group, self.counters.clone(), leader, peer);
+        let asked =
+            GroupPeer::new(self.peers.clone(), self.group, self.counters.clone(), self.history.clone(), leader, peer);
         let request = RequestBody::ReadIndex(proto::ReadIndex { lease: self.lease });
         // A leader that is paused or cut off answers nobody, and all reads of this node wait behind this round.
         let mut roles = self.raft.server_metrics();
@@ -265,7 +285,13 @@ impl Round {
             }
         };
         match answer {
-            Ok(ResponseBody::ReadIndex(reply)) => Ok(reply.index),
+            // An index says nothing about a state of another history.
+            Ok(ResponseBody::ReadIndex(reply)) => match self.history.follow(reply.history.as_ref(), None, &[]) {
+                Ok(()) => Ok(reply.index),
+                Err(_) => {
+                    Err(RoundError::Transient("this replica may have another history than the leader".to_owned()))
+                }
+            },
             Ok(ResponseBody::Refused(refused)) => Err(RoundError::Transient(refused.detail)),
             Ok(_) => Err(RoundError::Transient("the leader returned an unexpected response type".to_owned())),
             Err(error) => Err(RoundError::Transient(error.to_string())),

@@ -9,6 +9,7 @@ use std::io;
 use openraft::EntryPayload;
 use serde::{Deserialize, Serialize};
 
+use crate::chain::Head;
 use crate::codec::Format;
 use crate::types::{Batch, Entry, LeaderId, LogId, Membership, NodeId, Peer, StoredMembership, Vote};
 
@@ -22,6 +23,8 @@ const VOTE: Format = Format { what: "vote", magic: 0xE2, version: 1, body_bytes_
 const LOG_ID: Format = Format { what: "log id", magic: 0xE3, version: 1, body_bytes_max: SMALL_RECORD_BYTES_MAX };
 const PROGRESS: Format =
     Format { what: "applied progress", magic: 0xE4, version: 1, body_bytes_max: SMALL_RECORD_BYTES_MAX };
+/// Progress in a log that has a chain.
+const CHAINED_PROGRESS: Format = Format { version: 2, ..PROGRESS };
 
 /// A [`LogId`] on disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -165,13 +168,19 @@ pub(crate) struct Progress {
     pub(crate) last_applied: Option<LogId>,
     /// The last membership applied.
     pub(crate) membership: StoredMembership,
+    /// The hash chain as of the last entry applied.
+    pub(crate) head: Option<Head>,
 }
 
 impl Progress {
     /// The bytes that the state machine keeps.
     pub(crate) fn encode(&self) -> io::Result<Vec<u8>> {
         let last_applied = self.last_applied.as_ref().map(LogIdRecord::from);
-        Ok(PROGRESS.encode(&(last_applied, StoredMembershipRecord::from(&self.membership)))?)
+        let membership = StoredMembershipRecord::from(&self.membership);
+        Ok(match self.head {
+            None => PROGRESS.encode(&(last_applied, membership))?,
+            Some(head) => CHAINED_PROGRESS.encode(&(last_applied, membership, head))?,
+        })
     }
 
     /// Reads what [`encode`](Self::encode) wrote; an empty state machine has the default progress.
@@ -179,8 +188,14 @@ impl Progress {
         let Some(record) = record else {
             return Ok(Self::default());
         };
-        let (last_applied, membership): (Option<LogIdRecord>, StoredMembershipRecord) = PROGRESS.decode(record)?;
-        Ok(Self { last_applied: last_applied.map(Into::into), membership: membership.try_into()? })
+        type Position = (Option<LogIdRecord>, StoredMembershipRecord);
+        let ((last_applied, membership), head) = if record.get(1) == Some(&PROGRESS.version) {
+            (PROGRESS.decode::<Position>(record)?, None)
+        } else {
+            let (position, head) = CHAINED_PROGRESS.decode::<(Position, Head)>(record)?;
+            (position, Some(head))
+        };
+        Ok(Self { last_applied: last_applied.map(Into::into), membership: membership.try_into()?, head })
     }
 }
 
@@ -194,6 +209,7 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
+    use crate::chain::Run;
 
     fn log_id(term: u64, node: u64, index: u64) -> LogId {
         LogId::new(LeaderId { term, node_id: node }, index)
@@ -227,6 +243,7 @@ mod tests {
         let progress = Progress {
             last_applied: Some(log_id(1, 2, 3)),
             membership: StoredMembership::new(Some(log_id(1, 2, 3)), membership()),
+            head: None,
         };
         assert_eq!(
             hex(&progress.encode().unwrap()),
@@ -237,6 +254,13 @@ mod tests {
                 "02000000000000000300000000000000623a32"
             )
         );
+        let head = Head { start: 1, run: Run { first: 2, id: 3 }, hash: 4, stamp: Some(5) };
+        let chained = Progress { head: Some(head), ..progress.clone() };
+        let numbers = [1_u64, 2, 3, 4].map(u64::to_le_bytes).concat();
+        let golden =
+            [&[0xE4_u8, 2][..], &progress.encode().unwrap()[2..], &numbers, &[1], &5_u64.to_le_bytes()].concat();
+        assert_eq!(chained.encode().unwrap(), golden);
+        assert_eq!(Progress::decode(Some(&golden)).unwrap(), chained);
     }
 
     #[test]
@@ -257,8 +281,11 @@ mod tests {
             assert_eq!(decode_log_id(&encode_log_id(id.as_ref()).unwrap()).unwrap(), id);
         }
         for membership in [Membership::default(), membership()] {
-            let progress =
-                Progress { last_applied: Some(log_id(2, 1, 5)), membership: StoredMembership::new(None, membership) };
+            let progress = Progress {
+                last_applied: Some(log_id(2, 1, 5)),
+                membership: StoredMembership::new(None, membership),
+                head: None,
+            };
             assert_eq!(Progress::decode(Some(&progress.encode().unwrap())).unwrap(), progress);
         }
         assert_eq!(Progress::decode(None).unwrap(), Progress::default());

@@ -8,12 +8,15 @@
 //! * `staging-<id>/`: one being received. Kept over a restart; what arrived is verified again.
 //! * `staged-<id>/`: received completely, not yet installed.
 //! * `quarantined`: an empty file while the state is wrong, until a snapshot is installed.
+//! * `stray`: an empty file while the replica holds another history than its group. `runs`: see `chain`.
 //!
 //! Each folder holds `manifest` and the folder `files/`. A rename is what moves one from a role to the next, and
 //! everything in it is synced before.
 
 mod data;
+mod discarded;
 mod files;
+mod history;
 mod manifest;
 mod options;
 mod staging;
@@ -29,6 +32,9 @@ use thiserror::Error;
 use crate::types::GroupId;
 
 pub(crate) use data::SnapshotData;
+pub(crate) use discarded::keep as keep_discarded;
+pub use discarded::{DiscardedReplica, discarded_replicas};
+pub(crate) use history::HistoryFiles;
 pub(crate) use manifest::{MANIFEST_BYTES_MAX, PartId, snapshot_id};
 pub use options::SnapshotOptions;
 pub(crate) use staging::SnapshotStaging;

@@ -16,11 +16,12 @@ use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
 use parking_lot::{Mutex, RwLock};
 
 use crate::blocking_thread::{BlockingThread, run_blocking};
+use crate::chain::{Head, Run};
 use crate::crash_point::{CrashPoint, crash_point};
 use crate::log_engine::GroupLog;
 use crate::mutant;
 use crate::records::Progress;
-use crate::snapshot::{SnapshotData, SnapshotOptions, SnapshotStore};
+use crate::snapshot::{self, HistoryFiles, SnapshotData, SnapshotOptions, SnapshotStore};
 use crate::state_machine::{Command, StateMachine};
 use crate::types::{GroupId, LogId, Replies, StoredMembership, TypeConfig};
 
@@ -50,6 +51,8 @@ impl Default for ApplyOptions {
 #[derive(Clone)]
 pub(crate) struct StateMachineStore {
     shared: Arc<Shared>,
+    /// The [`Shared::generation`] that this handle was made in.
+    generation: u64,
 }
 
 struct Shared {
@@ -64,6 +67,11 @@ struct Shared {
     replacing: RwLock<()>,
     log: GroupLog,
     snapshots: Arc<SnapshotStore>,
+    history_files: HistoryFiles,
+    /// The runs of the leader that last offered a snapshot.
+    offered_runs: Mutex<Vec<Run>>,
+    /// Counts the replacements of a stray state. A stopped Raft may still have work queued, which must not reach the new state.
+    generation: AtomicU64,
     thread: BlockingThread,
 }
 
@@ -79,11 +87,13 @@ impl StateMachineStore {
     ) -> io::Result<Self> {
         let group = log.id();
         let progress = Progress::decode(state_machine.progress()?.as_deref())?;
+        let history_files = HistoryFiles(snapshot_dir.clone());
         let snapshots = SnapshotStore::open(snapshot_dir, group, progress.last_applied, snapshot_options)?;
         log.set_flushed(progress.last_applied)?;
         if let Some(applied) = progress.last_applied {
             log.catch_up_to(applied)?;
         }
+        log.anchor_chain(&progress, &history_files.runs())?;
         let thread = BlockingThread::spawn(format!("apply-{group}"))?;
         let progress = Mutex::new(progress);
         Ok(Self {
@@ -96,9 +106,55 @@ impl StateMachineStore {
                 replacing: RwLock::new(()),
                 log,
                 snapshots: Arc::new(snapshots),
+                history_files,
+                offered_runs: Mutex::default(),
+                generation: AtomicU64::new(0),
                 thread,
             }),
+            generation: 0,
         })
+    }
+
+    /// Whether the replica is marked as stray on disk. Blocks briefly.
+    pub(crate) fn is_marked_stray(&self) -> io::Result<bool> {
+        self.shared.history_files.is_stray()
+    }
+
+    /// Notes the runs that go with a snapshot that is being received.
+    pub(crate) fn set_offered_runs(&self, runs: Vec<Run>) {
+        *self.shared.offered_runs.lock() = runs;
+    }
+
+    /// Marks the replica as stray, and keeps a copy of it in `dir`. Blocks.
+    pub(crate) fn discard(&self, dir: &Path) -> io::Result<()> {
+        self.shared.history_files.set_stray(true)?;
+        snapshot::keep_discarded(dir, &self.shared.log, |into| self.shared.checkpoint(into))
+    }
+
+    /// Replaces the state and the log of a stray replica, whose Raft has stopped. Returns the handle for the next Raft.
+    pub(crate) async fn replace(&self, snapshot: SnapshotData) -> io::Result<Self> {
+        let _no_build = self.shared.snapshots.build_permit().await?;
+        let generation = self.shared.generation.fetch_add(1, Ordering::SeqCst) + 1;
+        // A restart must never find the new state with the old log or an old snapshot. Either state opens without them.
+        let shared = self.shared.clone();
+        self.shared.thread.run(move || shared.log.reset()).await??;
+        self.shared.log.sync().await?;
+        let shared = self.shared.clone();
+        let install = move || {
+            shared.snapshots.remove_complete()?;
+            shared.install(&snapshot.meta(), &snapshot, true)?;
+            shared.history_files.set_stray(false)
+        };
+        self.shared.thread.run(install).await??;
+        Ok(Self { shared: self.shared.clone(), generation })
+    }
+
+    /// The shared part, unless the state has been replaced since this handle was made.
+    fn current(&self) -> io::Result<&Shared> {
+        match self.shared.generation.load(Ordering::SeqCst) == self.generation {
+            true => Ok(&*self.shared),
+            false => Err(io::Error::other("the replica has been rebuilt")),
+        }
     }
 
     /// The group's snapshots: to send the current one, to receive one.
@@ -173,8 +229,10 @@ impl Shared {
     /// Applies one piece of the log and answers it. Runs on the apply thread.
     fn apply(&self, piece: Piece) -> io::Result<()> {
         let mut progress = self.progress.lock().clone();
+        let run_before = progress.head.map(|head| head.run);
         let mut commands = Vec::with_capacity(piece.commands);
         for (entry, _) in &piece.entries {
+            progress.head = Head::after(progress.head, entry);
             progress.last_applied = Some(entry.log_id);
             match &entry.payload {
                 EntryPayload::Blank => {}
@@ -191,6 +249,10 @@ impl Shared {
             }
         }
 
+        if progress.head.map(|head| head.run) != run_before {
+            // First, so that the file is never behind the state.
+            self.save_runs();
+        }
         crash_point(CrashPoint::ApplyBefore, true);
         let replies = self.state_machine.apply(&commands, &progress.encode()?)?;
         crash_point(CrashPoint::ApplyAfter, true);
@@ -204,13 +266,19 @@ impl Shared {
         Ok(())
     }
 
-    fn install(&self, meta: &SnapshotMeta, snapshot: &SnapshotData) -> io::Result<()> {
+    fn save_runs(&self) {
+        let runs = self.log.chain().runs();
+        self.history_files.save_runs(&runs);
+    }
+
+    /// `replaces_log` says that no Raft runs, and that the log is to begin after the snapshot.
+    fn install(&self, meta: &SnapshotMeta, snapshot: &SnapshotData, replaces_log: bool) -> io::Result<()> {
         let restoring = self.snapshots.prepare_restore(snapshot)?;
         let _alone = self.replacing.write();
         crash_point(CrashPoint::InstallBeforeRestore, true);
         let had_state = self.progress.lock().last_applied.is_some();
         let restored = if mutant::has("partial-snapshot-install") && had_state {
-            Progress { last_applied: meta.last_log_id, membership: meta.last_membership.clone() }
+            Progress::decode(self.state_machine.checkpoint_progress(restoring.path())?.as_deref())?
         } else {
             self.state_machine.restore(restoring.path())?;
             Progress::decode(self.state_machine.progress()?.as_deref())?
@@ -222,7 +290,21 @@ impl Shared {
         }
         self.snapshots.make_current(snapshot)?;
         self.snapshots.set_quarantined(false)?;
+        if let Some(applied) = restored.last_applied.filter(|_| replaces_log) {
+            // Again, because a flush of the old state may have told the log a position of the old history.
+            self.log.reset()?;
+            self.log.catch_up_to(applied)?;
+        }
         self.log.set_flushed(restored.last_applied)?;
+        let mut known = std::mem::take(&mut *self.offered_runs.lock());
+        if restored.head.is_none_or(|head| !known.contains(&head.run)) {
+            // The snapshot is this replica's own, and was found ahead of the state at the start.
+            known = self.log.chain().runs();
+        }
+        self.log.anchor_chain(&restored, &known)?;
+        if restored.head.is_some() {
+            self.save_runs();
+        }
         *self.progress.lock() = restored;
         Ok(())
     }
@@ -313,8 +395,8 @@ impl RaftStateMachine<TypeConfig> for StateMachineStore {
             {
                 piece.push(next?);
             }
-            let shared = self.shared.clone();
-            self.shared.thread.run(move || shared.apply(piece)).await??;
+            let store = self.clone();
+            self.shared.thread.run(move || store.current()?.apply(piece)).await??;
         }
         Ok(())
     }
@@ -332,9 +414,8 @@ impl RaftStateMachine<TypeConfig> for StateMachineStore {
         // is durable at once, so the log has to be durable first: a restart must never find a state
         // that is ahead of a log which contradicts it.
         self.shared.log.sync().await?;
-        let shared = self.shared.clone();
-        let meta = meta.clone();
-        self.shared.thread.run(move || shared.install(&meta, &snapshot)).await?
+        let (store, meta) = (self.clone(), meta.clone());
+        self.shared.thread.run(move || store.current()?.install(&meta, &snapshot, false)).await?
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>, io::Error> {
@@ -348,9 +429,9 @@ impl RaftSnapshotBuilder<TypeConfig> for StateMachineStore {
 
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
         let permit = self.shared.snapshots.build_permit().await?;
-        let shared = self.shared.clone();
+        let store = self.clone();
         blocking(move || {
-            let snapshot = shared.build()?;
+            let snapshot = store.current()?.build()?;
             drop(permit);
             Ok(Snapshot { meta: snapshot.meta(), snapshot })
         })

@@ -76,7 +76,8 @@ impl Lease {
 
 /// Runs for election if the other voters agree. The ordinary election follows if this fails.
 pub(crate) async fn attempt(group: Group) {
-    let (inner, own) = (&group.inner, group.inner.peers.node_id);
+    let inner = group.inner();
+    let own = inner.peers.node_id;
     let vote = current_vote(&group);
     if group.is_quarantined() || !is_suspected(&group, &vote) || !poll(&group, &vote).await {
         return;
@@ -95,18 +96,19 @@ pub(crate) async fn attempt(group: Group) {
 
 /// Whether a quorum agrees to replace the leader of `vote` with this replica, and no voter objects.
 async fn poll(group: &Group, vote: &VoteOf<TypeConfig>) -> bool {
-    let (peers, own) = (&group.inner.peers, group.inner.peers.node_id);
-    let stored = group.inner.raft.server_metrics().borrow_watched().membership_config.clone();
+    let inner = group.inner();
+    let (peers, own) = (&inner.peers, inner.peers.node_id);
+    let stored = inner.raft.server_metrics().borrow_watched().membership_config.clone();
     let members = stored.membership();
     if !members.voter_ids().any(|voter| voter == own) {
         return false;
     }
     let ballot = VoteOf::<TypeConfig>::new(vote.leader_id.term + 1, own);
-    let request =
-        proto::Vote { takeover: true, ..wire::vote_request_to_wire(&VoteRequest::new(ballot, last_log(group))) };
+    let plain = wire::vote_request_to_wire(&VoteRequest::new(ballot, last_log(group)));
+    let request = &proto::Vote { takeover: true, lineage: inner.history.lineage(), ..plain };
     let ask = |voter: NodeId| async move {
         let peer = group.peer(voter, members.get_node(&voter)?);
-        match peer.call(Lane::Control, RequestBody::PreVote(request), peers.raft.heartbeat).await {
+        match peer.call(Lane::Control, RequestBody::PreVote(request.clone()), peers.raft.heartbeat).await {
             Ok(ResponseBody::Vote(reply)) => Some((voter, reply.granted)),
             _ => None,
         }
@@ -129,21 +131,21 @@ pub(crate) fn answer_poll(group: &Group, request: &VoteRequest<TypeConfig>) -> V
     let candidate = request.vote.leader_id;
     let granted = is_suspected(group, &vote)
         && candidate.term > vote.leader_id.term
-        && (request.last_log_id, candidate.node_id) > (last_log, group.inner.peers.node_id);
+        && (request.last_log_id, candidate.node_id) > (last_log, group.inner().peers.node_id);
     VoteResponse::new(vote, last_log, granted)
 }
 
 /// Whether `vote` is that of an elected leader whose node is silent.
 fn is_suspected(group: &Group, vote: &VoteOf<TypeConfig>) -> bool {
-    vote.committed && group.inner.peers.detector.suspects(vote.leader_id.node_id)
+    vote.committed && group.inner().peers.detector.suspects(vote.leader_id.node_id)
 }
 
 pub(crate) fn current_vote(group: &Group) -> VoteOf<TypeConfig> {
-    group.inner.raft.server_metrics().borrow_watched().vote
+    group.inner().raft.server_metrics().borrow_watched().vote
 }
 
-fn last_log(group: &Group) -> Option<LogIdOf<TypeConfig>> {
-    group.inner.raft.data_metrics().borrow_watched().last_log
+pub(crate) fn last_log(group: &Group) -> Option<LogIdOf<TypeConfig>> {
+    group.inner().raft.data_metrics().borrow_watched().last_log
 }
 
 #[cfg(test)]

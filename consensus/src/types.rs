@@ -7,6 +7,8 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 pub use yunbase_consensus_types::{GroupId, NodeId};
 
+const STAMP_BYTES: usize = size_of::<u64>();
+
 /// Where a member of a group is reached by its peers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Peer {
@@ -23,7 +25,8 @@ impl fmt::Display for Peer {
 /// The commands that one log entry carries, packed into a single buffer, so that an entry is cloned
 /// by reference count and written to log and wire without another encoding.
 ///
-/// Layout: for each command its length as u32 little-endian and its bytes.
+/// Layout: for each command its length as u32 little-endian and its bytes. The proposer's [stamp](crate::chain) may
+/// follow, as u64 little-endian.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Batch {
     count: u32,
@@ -33,13 +36,21 @@ pub struct Batch {
 impl Batch {
     /// Packs `commands` in order.
     pub fn pack<'a>(commands: impl IntoIterator<Item = &'a Bytes> + Clone) -> Self {
-        let size = commands.clone().into_iter().map(|c| c.len() + 4).sum();
-        let mut packed = BytesMut::with_capacity(size);
+        Self::pack_stamped(commands, None)
+    }
+
+    /// Like [`Self::pack`]. Releases before feature level 6 refuse a batch with a stamp.
+    pub(crate) fn pack_stamped<'a>(commands: impl IntoIterator<Item = &'a Bytes> + Clone, stamp: Option<u64>) -> Self {
+        let size: usize = commands.clone().into_iter().map(|c| c.len() + 4).sum();
+        let mut packed = BytesMut::with_capacity(size + STAMP_BYTES);
         let mut count = 0;
         for command in commands {
             packed.put_u32_le(u32::try_from(command.len()).expect("a command is bounded far below 4 GiB"));
             packed.extend_from_slice(command);
             count += 1;
+        }
+        if let Some(stamp) = stamp {
+            packed.put_u64_le(stamp);
         }
         Self { count, packed: packed.freeze() }
     }
@@ -47,12 +58,24 @@ impl Batch {
     /// Takes over a packed buffer that came from a log or a peer; `None` when it does not hold
     /// exactly `count` commands.
     pub(crate) fn from_packed(count: u32, packed: Bytes) -> Option<Self> {
-        let mut rest: &[u8] = &packed;
-        for _ in 0..count {
+        let batch = Self { count, packed };
+        let trailer_bytes = batch.trailer()?.len();
+        matches!(trailer_bytes, 0 | STAMP_BYTES).then_some(batch)
+    }
+
+    /// The stamp of the replica that proposed the batch.
+    pub(crate) fn stamp(&self) -> Option<u64> {
+        self.trailer()?.try_into().ok().map(u64::from_le_bytes)
+    }
+
+    /// What follows the commands.
+    fn trailer(&self) -> Option<&[u8]> {
+        let mut rest: &[u8] = &self.packed;
+        for _ in 0..self.count {
             let (length, after) = rest.split_first_chunk::<4>()?;
             rest = after.get(u32::from_le_bytes(*length) as usize..)?;
         }
-        rest.is_empty().then_some(Self { count, packed })
+        Some(rest)
     }
 
     /// The packed buffer that [`Self::from_packed`] takes.

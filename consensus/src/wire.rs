@@ -114,6 +114,7 @@ pub(crate) fn append_to_wire(request: &AppendEntriesRequest<TypeConfig>) -> Resu
         leader_commit: request.leader_commit.as_ref().map(log_id_to_wire),
         entries: request.entries.iter().map(entry_to_wire).collect::<Result<_, _>>()?,
         from_reserve: false,
+        history: None,
     })
 }
 
@@ -178,6 +179,7 @@ pub(crate) fn vote_request_to_wire(request: &VoteRequest<TypeConfig>) -> proto::
         last_log: request.last_log_id.as_ref().map(log_id_to_wire),
         leadership_transfer: request.leadership_transfer_from.is_some(),
         takeover: false,
+        lineage: None,
     }
 }
 

@@ -5,7 +5,7 @@
 use std::io;
 use std::sync::Arc;
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 
 use super::disk::RawEntry;
 use super::error::LogError;
@@ -13,6 +13,7 @@ use super::keys::HardKind;
 use super::queue::Operation;
 use super::sizes::Sizes;
 use super::tail::{Tail, Ticket, entry_cost_bytes};
+use crate::chain::Chain;
 use crate::records;
 use crate::types::{Entry, GroupId, LogId, Vote};
 
@@ -43,6 +44,8 @@ pub(crate) struct LogState {
     pub(crate) last: Option<LogId>,
     /// The sizes of the entries after `purged`.
     pub(crate) sizes: Sizes,
+    /// Void until it has been anchored in the state machine's progress.
+    pub(crate) chain: Chain,
     tail: Tail,
     next_ticket: Ticket,
     /// Counts the truncations, so that a read can tell that the log changed under it.
@@ -131,6 +134,11 @@ impl Group {
         Ok(state)
     }
 
+    /// The hash chain, under the lock of the whole state.
+    pub(crate) fn chain(&self) -> MappedMutexGuard<'_, Chain> {
+        MutexGuard::map(self.state.lock(), |state| &mut state.chain)
+    }
+
     /// An append with this ticket, and everything before it, is durable.
     pub(crate) fn append_completed(&self, ticket: Ticket, tail_bytes_max: usize) {
         self.state.lock().tail.completed(ticket, tail_bytes_max);
@@ -212,6 +220,7 @@ impl LogState {
             self.first.get_or_insert(entry.log_id.index);
             self.last = Some(entry.log_id);
             self.sizes.push(entry.log_id.index, entry_cost_bytes(entry) as u64);
+            self.chain.push(entry);
             self.tail.push(entry.clone(), self.next_ticket);
         }
         Ok(self.next_ticket)
@@ -226,11 +235,19 @@ impl LogState {
         self.truncations += 1;
         self.tail.truncate_from(from);
         self.sizes.truncate_from(from);
+        self.chain.truncate_from(from);
         self.last = last.max(self.purged);
         if self.first.is_some_and(|first| first >= from) {
             self.first = None;
         }
         Some(Operation::Truncate { from, last: self.last })
+    }
+
+    /// Forgets everything but the vote; returns the write that must follow.
+    pub(crate) fn reset(&mut self) -> Operation {
+        let (vote, next_ticket, truncations) = (self.vote, self.next_ticket, self.truncations + 1);
+        *self = Self { vote, next_ticket, truncations, ..Self::default() };
+        Operation::Reset
     }
 
     /// Forgets the log up to `upto`, inclusive; returns the write that must follow, if any.

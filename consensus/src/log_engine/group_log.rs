@@ -13,6 +13,7 @@ use std::sync::Arc;
 use futures::stream;
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{OptionalSend, RaftLogReader};
+use parking_lot::MappedMutexGuard;
 use tokio::sync::oneshot;
 
 use super::error::LogError;
@@ -23,7 +24,9 @@ use super::stats::Counters;
 use super::tail::entry_cost_bytes;
 use super::{Engine, LogEngine};
 use crate::blocking_thread::run_blocking;
+use crate::chain::{Chain, Run};
 use crate::mutant;
+use crate::records::Progress;
 use crate::types::{Entry, GroupId, LogId, TypeConfig, Vote};
 
 /// Handle of one group's log; clones share it.
@@ -80,6 +83,68 @@ impl GroupLog {
             plan.tail.into_iter().next()
         };
         Ok(entry.is_some_and(|entry| entry.log_id.index == applied.index && entry.log_id != applied))
+    }
+
+    /// The hash chain. It locks the log, so let go of it soon.
+    pub(crate) fn chain(&self) -> MappedMutexGuard<'_, Chain> {
+        self.group.chain()
+    }
+
+    /// Computes the chain from the state machine's `progress` and the entries after it. `known` is as for
+    /// [`Chain::new`]. Blocks.
+    pub(crate) fn anchor_chain(&self, progress: &Progress, known: &[Run]) -> io::Result<()> {
+        loop {
+            let last = self.group.lock()?.last;
+            let mut chain = Chain::new(progress.last_applied, progress.head, known);
+            self.for_each_entry(progress.last_applied.map_or(0, |applied| applied.index + 1), |entry| {
+                chain.push(entry);
+                Ok(())
+            })?;
+            let mut state = self.group.lock()?;
+            if state.last == last {
+                if let Some(committed) = state.committed {
+                    chain.commit(committed.index);
+                }
+                state.chain = chain;
+                return Ok(());
+            }
+        }
+    }
+
+    /// Visits the entries from index `from` on, in bounded pieces. Blocks.
+    pub(crate) fn for_each_entry(
+        &self,
+        mut from: u64,
+        mut visit: impl FnMut(&Entry) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let limit = self.engine.options.read_bytes_max;
+        loop {
+            let plan = self.group.plan_read(from, u64::MAX, limit)?;
+            let entries = if plan.from < plan.disk_to {
+                let raw = self.engine.disk.read_entries(self.id(), plan.from, plan.disk_to, limit)?;
+                match self.group.check_read(&plan, raw.iter().map(decode).collect::<io::Result<_>>()?, true)? {
+                    Checked::Valid(entries) => entries,
+                    Checked::Stale => continue,
+                }
+            } else {
+                plan.tail
+            };
+            let Some(last) = entries.last() else {
+                return Ok(());
+            };
+            from = last.log_id.index + 1;
+            entries.iter().try_for_each(&mut visit)?;
+        }
+    }
+
+    /// Empties the log of a replica whose Raft has stopped, and keeps its vote.
+    pub(crate) fn reset(&self) -> io::Result<()> {
+        self.change(|state| Some(state.reset()))
+    }
+
+    /// The vote on disk.
+    pub(crate) fn vote(&self) -> io::Result<Option<Vote>> {
+        Ok(self.group.lock()?.vote)
     }
 
     /// Up to where the state machine's effects are durable.
@@ -206,7 +271,7 @@ impl RaftLogReader<TypeConfig> for GroupLog {
         if mutant::has("forget-vote") {
             return Ok(None);
         }
-        Ok(self.group.lock()?.vote)
+        self.vote()
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
@@ -249,6 +314,9 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {
         self.change(|state| {
             state.committed = committed;
+            if let Some(committed) = committed {
+                state.chain.commit(committed.index);
+            }
             Some(Operation::Committed { log_id: committed })
         })
     }

@@ -134,6 +134,26 @@ impl MemoryDisk {
         kept
     }
 
+    /// A snapshot of the disk: a new one with what is durable on this one.
+    pub fn copy(&self) -> Self {
+        let copy = Self::default();
+        copy.restore(self);
+        copy
+    }
+
+    /// Like [`Self::crash`], and returns to what is durable on `copy`.
+    pub fn restore(&self, copy: &Self) {
+        let (durable, damaged) = {
+            let copy = copy.state.lock();
+            (copy.durable.clone(), copy.damaged.clone())
+        };
+        {
+            let mut state = self.state.lock();
+            (state.durable, state.damaged) = (durable, damaged);
+        }
+        self.crash(0);
+    }
+
     /// The disk as one run of a process has it: dead after the next crash.
     pub fn mount(self: &Arc<Self>) -> MountedDisk {
         let cycle = self.state.lock().cycles;

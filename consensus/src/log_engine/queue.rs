@@ -35,6 +35,8 @@ pub(crate) enum Operation {
     Purge { from: u64, upto: LogId, last: Option<LogId> },
     /// Notes a committed position. Not synced: it may lag.
     Committed { log_id: Option<LogId> },
+    /// Removes all entries and positions, and keeps the vote. Not synced.
+    Reset,
     /// Removes the group. Synced.
     Drop { done: oneshot::Sender<Result<(), LogError>> },
     /// Changes nothing; done when everything before it is durable.
@@ -46,7 +48,7 @@ impl Operation {
     pub(crate) fn needs_sync(&self) -> bool {
         match self {
             Self::Append { .. } | Self::Vote { .. } | Self::Drop { .. } | Self::Barrier { .. } => true,
-            Self::Truncate { .. } | Self::Purge { .. } | Self::Committed { .. } => false,
+            Self::Truncate { .. } | Self::Purge { .. } | Self::Committed { .. } | Self::Reset => false,
         }
     }
 

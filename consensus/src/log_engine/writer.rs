@@ -217,6 +217,12 @@ impl Writer {
             Operation::Committed { log_id } => {
                 writes.push(DiskWrite::PutHard(hard(HardKind::Committed), records::encode_log_id(log_id.as_ref())?));
             }
+            Operation::Reset => {
+                writes.push(DiskWrite::DeleteEntries { group, from: 0, to: None });
+                for kind in [HardKind::Committed, HardKind::Last, HardKind::Purged] {
+                    writes.push(DiskWrite::PutHard(hard(kind), records::encode_log_id(None)?));
+                }
+            }
             Operation::Drop { .. } => writes.push(DiskWrite::DropGroup(group)),
             Operation::Barrier { .. } => {}
         }
@@ -243,7 +249,7 @@ impl Writer {
             Operation::Drop { done } | Operation::Barrier { done } => {
                 let _ = done.send(result);
             }
-            Operation::Truncate { .. } | Operation::Purge { .. } | Operation::Committed { .. } => {}
+            Operation::Truncate { .. } | Operation::Purge { .. } | Operation::Committed { .. } | Operation::Reset => {}
         }
     }
 }

@@ -79,6 +79,7 @@ fn hello(cluster: [u8; 16], from: NodeId, to: NodeId, protocol: u32) -> RequestB
 fn candidacy() -> RequestBody {
     RequestBody::Vote(proto::Vote {
         takeover: false,
+        lineage: None,
         ballot: Some(proto::Ballot { term: 99, node: 9, committed: false }),
         last_log: Some(proto::LogId { term: 98, leader: 9, index: 1_000_000 }),
         leadership_transfer: true,

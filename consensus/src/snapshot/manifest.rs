@@ -63,7 +63,7 @@ pub(crate) struct PartId {
 pub(crate) struct Manifest {
     /// The group whose state this is.
     pub(crate) group: GroupId,
-    /// What the state has applied, and its membership.
+    /// What the state has applied, and its membership. The head of the chain travels in the state itself.
     pub(crate) progress: Progress,
     /// The files.
     pub(crate) files: Vec<FileManifest>,
@@ -81,7 +81,8 @@ impl Manifest {
     pub(crate) fn decode(bytes: &[u8]) -> io::Result<Self> {
         type Parts = (GroupId, Option<LogIdRecord>, StoredMembershipRecord, Vec<FileManifest>);
         let (group, last_applied, membership, files): Parts = MANIFEST.decode(bytes)?;
-        let progress = Progress { last_applied: last_applied.map(Into::into), membership: membership.try_into()? };
+        let progress =
+            Progress { last_applied: last_applied.map(Into::into), membership: membership.try_into()?, head: None };
         let manifest = Self { group, progress, files };
         manifest.validate()?;
         Ok(manifest)

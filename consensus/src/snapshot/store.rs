@@ -102,7 +102,15 @@ impl SnapshotStore {
         self.current.lock().clone()
     }
 
-    /// The index of its last entry.
+    /// Removes all complete snapshots, durably: they belong to a history that is being discarded. The caller holds the
+    /// [build permit](Self::build_permit). Blocks.
+    pub(crate) fn remove_complete(&self) -> io::Result<()> {
+        drop(self.current.lock().take());
+        remove_others(&self.dir, COMPLETE, None)?;
+        files::sync_dir(&self.dir)
+    }
+
+    /// The index of the current snapshot's last entry.
     pub(crate) fn current_index(&self) -> Option<u64> {
         Some(self.current.lock().as_ref()?.last_log_id()?.index)
     }

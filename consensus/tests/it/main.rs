@@ -12,3 +12,4 @@ mod t40_membership;
 mod t50_refusals;
 mod t60_partitions;
 mod t70_fast_failover;
+mod t80_disk_snapshots;

@@ -1,0 +1,161 @@
+//! Keeps a replica from mixing two histories, which Raft alone does after disks have returned to snapshots.
+//!
+//! A replica follows a leader, reads by its index and votes for a candidate only if that node's log has what the replica
+//! has committed, and the same entries under the same log ids. A refusal changes nothing, so a minority cannot harm the
+//! majority. Which side is wrong is decided in `stray`.
+//!
+//! While a log has no [chain](crate::chain), its messages have none of the fields that are added here.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+
+use crate::chain::{self, RUNS_MAX};
+use crate::determinism::next_number;
+use crate::host::HostInner;
+use crate::log_engine::GroupLog;
+use crate::mutant;
+use crate::types::{Entry, LogId, NodeId, Vote};
+use crate::wire::proto::{Diverged, History, Lineage, Position};
+
+/// Runs that each append carries: those of this leader and of the one before. A follower that is further behind
+/// refuses once, and is sent all.
+const RECENT_RUNS: usize = 4;
+
+/// The checks of one replica, from the start of its Raft to the end.
+pub(crate) struct HistoryCheck {
+    pub(crate) host: Weak<HostInner>,
+    log: GroupLog,
+    /// Random. It marks the entries that this replica proposes, and names it to the leader that rebuilds it.
+    pub(crate) stamp: u64,
+    is_enabled: Arc<AtomicBool>,
+    /// The stamp and term of the leader whose log is known to have what this replica has committed.
+    verified: Mutex<Option<(u64, u64)>>,
+    is_stray: AtomicBool,
+    has_warned: AtomicBool,
+    /// The members whose refusal this leader is dealing with.
+    pub(crate) repairing: Mutex<BTreeSet<NodeId>>,
+}
+
+impl HistoryCheck {
+    pub(crate) fn new(host: Weak<HostInner>, log: GroupLog, is_enabled: Arc<AtomicBool>, is_stray: bool) -> Self {
+        Self {
+            host,
+            log,
+            stamp: next_number().unwrap_or_else(rand::random),
+            is_enabled,
+            verified: Mutex::new(None),
+            is_stray: is_stray.into(),
+            has_warned: AtomicBool::new(false),
+            repairing: Mutex::default(),
+        }
+    }
+
+    /// Whether a leader has found that this replica holds another history than its group.
+    pub(crate) fn is_stray(&self) -> bool {
+        self.is_stray.load(Ordering::Acquire)
+    }
+
+    /// Returns whether this is news.
+    pub(crate) fn set_stray(&self) -> bool {
+        !self.is_stray.swap(true, Ordering::AcqRel)
+    }
+
+    pub(crate) fn enable(&self) {
+        // Called for each proposal, so it must not write to a shared cache line each time.
+        if !self.is_enabled.load(Ordering::Relaxed) {
+            self.is_enabled.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// The stamp for a new batch. A chain that has begun goes on, whatever the host has been told.
+    pub(crate) fn proposal_stamp(&self) -> Option<u64> {
+        (self.is_enabled.load(Ordering::Relaxed) || self.log.chain().head().is_some()).then_some(self.stamp)
+    }
+
+    /// What a leader in `term` says of its log with entries that follow `previous`, or with a read index.
+    pub(crate) fn recent(&self, term: u64, previous: Option<LogId>) -> Option<History> {
+        self.describe(term, previous, RECENT_RUNS)
+    }
+
+    /// Like [`Self::recent`], with all runs.
+    pub(crate) fn whole(&self, term: u64, previous: Option<LogId>) -> Option<History> {
+        self.describe(term, previous, RUNS_MAX)
+    }
+
+    fn describe(&self, term: u64, previous: Option<LogId>, runs_max: usize) -> Option<History> {
+        let chain = self.log.chain();
+        let lineage = Some(chain.lineage(runs_max)?);
+        Some(History { stamp: self.stamp, term, lineage, previous: previous.and_then(|log_id| chain.position(log_id)) })
+    }
+
+    /// What a candidate says of its log.
+    pub(crate) fn lineage(&self) -> Option<Lineage> {
+        self.log.chain().lineage(RUNS_MAX)
+    }
+
+    /// Checks a leader's message before Raft sees it. `entries` follow `previous` in the leader's log.
+    pub(crate) fn follow(
+        &self,
+        leader: Option<&History>,
+        previous: Option<LogId>,
+        entries: &[Entry],
+    ) -> Result<(), Diverged> {
+        if mutant::has("no-history-check") {
+            return Ok(());
+        }
+        let refusal = |committed| Diverged { replica: self.stamp, committed };
+        if self.is_stray() {
+            return Err(refusal(None));
+        }
+        let (chain, mut verified) = (self.log.chain(), self.verified.lock());
+        let reign = leader.map(|leader| (leader.stamp, leader.term));
+        if reign.is_none() || *verified != reign {
+            let lineage = leader.and_then(|leader| leader.lineage.as_ref());
+            if let Some(own) = chain.committed().filter(|own| chain::contains(lineage, own) != Some(true)) {
+                return Err(refusal(Some(own)));
+            }
+            *verified = reign;
+        }
+        let differs = |own: Position| match leader {
+            Some(leader) => leader.previous.is_some_and(|theirs| chain::differ(&own, &theirs)),
+            None => own.run.is_some(),
+        };
+        if previous.and_then(|log_id| chain.recent(log_id)).is_some_and(differs) || chain.conflict(entries).is_some() {
+            return Err(refusal(None));
+        }
+        Ok(())
+    }
+
+    /// Whether Raft may consider a candidate whose log ends with `last_log`.
+    pub(crate) fn may_vote(&self, candidate: &Vote, lineage: Option<&Lineage>, last_log: Option<LogId>) -> bool {
+        if mutant::has("no-history-check") {
+            return true;
+        }
+        if self.is_stray() {
+            return false;
+        }
+        let (committed, last) = {
+            let chain = self.log.chain();
+            (chain.committed(), chain.last())
+        };
+        let lacks = |own: Position| chain::contains(lineage, &own) == Some(false);
+        let Some((own_id, own)) = last.filter(|(own_id, _)| Some(*own_id) <= last_log) else {
+            // The candidate is behind, which Raft sees by itself.
+            return !committed.is_some_and(lacks);
+        };
+        // A longer log that ends with an entry of the same leader has all of this one.
+        let extends = last_log.is_some_and(|theirs| theirs.leader_id == own_id.leader_id);
+        let diverges = committed.is_some_and(lacks) || (extends && lacks(own));
+        if diverges && !self.has_warned.swap(true, Ordering::Relaxed) {
+            tracing::warn!(
+                group = %self.log.id(),
+                candidate = candidate.leader_id.node_id,
+                "refused a vote to a node with another history, possibly after a return to disk snapshots; if no leader is elected, start all nodes"
+            );
+        }
+        !diverges
+    }
+}
