@@ -33,6 +33,7 @@ mod node;
 mod options;
 mod process;
 mod shim;
+mod snapshots;
 mod status;
 mod switch;
 mod sys;

@@ -22,6 +22,7 @@ mod pause;
 mod power;
 mod replacement;
 mod slow_disk;
+mod snapshots;
 mod targets;
 mod upgrade;
 
@@ -179,6 +180,7 @@ pub fn all() -> Vec<Box<dyn Nemesis>> {
     all.extend(membership::all());
     all.extend(replacement::all());
     all.extend(copy::all());
+    all.extend(snapshots::all());
     all.extend(memory::all());
     all.extend(upgrade::all());
     all.extend(moves::all());

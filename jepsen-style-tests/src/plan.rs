@@ -165,8 +165,8 @@ const APART: &[(&str, &[&str])] = &[
     ("backup", &["clock-skew", "clock-jump", "clock-at-boot"]),
 ];
 
-/// Faults of what only one workload uses.
-const ONLY: &[(&str, &str)] = &[("bit-rot", "files")];
+/// Faults that go with one workload: only `files` has chunks, and only `bank` holds when acknowledged writes are undone.
+const ONLY: &[(&str, &str)] = &[("bit-rot", "files"), ("disk-snapshots", "bank")];
 
 /// Whether a workload can say anything under a fault.
 pub fn goes_with(workload: &str, nemesis: &str) -> bool {

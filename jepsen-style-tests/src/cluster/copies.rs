@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::process::{Command, ExitStatus};
+use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
@@ -11,6 +11,7 @@ use super::control::DEATH_MAX;
 use super::error::{ClusterError, While as _};
 use super::node::free_ports;
 use super::process::{self, Process};
+use super::snapshots::copy_folder;
 use super::{Cluster, http};
 
 const POLL: Duration = Duration::from_millis(50);
@@ -50,13 +51,7 @@ impl Cluster {
         let node = self.node(k)?;
         let folder = self.options.folder.join(format!("copy{k}"));
         std::fs::create_dir_all(&folder).during(|| format!("create {}", folder.display()))?;
-        let mut command = Command::new("cp");
-        command.args(["-aT", "--sparse=always"]).arg(node.data()).arg(folder.join("data"));
-        let output = command.output().during(|| "run cp".to_owned())?;
-        if !output.status.success() {
-            let output = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-            return Err(ClusterError::Command { what: format!("copy node {k}"), output });
-        }
+        copy_folder(&node.data(), &folder.join("data"))?;
         let (mut http, mut peer) = free_ports().during(|| "find free ports".to_owned())?;
         http.set_ip(node.http.ip());
         peer.set_ip(node.peer.ip());
