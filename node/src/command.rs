@@ -3,6 +3,8 @@
 mod chinese;
 pub(crate) mod config;
 mod examples;
+#[cfg(target_os = "linux")]
+mod export_discarded;
 mod groups;
 mod local;
 #[cfg(target_os = "linux")]

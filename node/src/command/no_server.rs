@@ -15,12 +15,13 @@ fn placeholder(name: &'static str) -> Command {
 pub(super) fn add(client: Command) -> Command {
     client
         .subcommands(NAMES.iter().copied().map(placeholder))
-        .mut_subcommand("cluster", |cluster| cluster.subcommand(placeholder("recover")))
+        .mut_subcommand("cluster", |cluster| cluster.subcommands(["recover", "export-discarded"].map(placeholder)))
 }
 
 pub(super) fn run(matches: &ArgMatches) -> Option<Exit> {
     let name = match matches.subcommand()? {
         ("cluster", cluster) if cluster.subcommand_name() == Some("recover") => "cluster recover",
+        ("cluster", cluster) if cluster.subcommand_name() == Some("export-discarded") => "cluster export-discarded",
         (name, _) => NAMES.iter().copied().find(|known| *known == name)?,
     };
     Some(conclude(Err(CliError::usage(format!(

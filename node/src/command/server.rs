@@ -3,7 +3,7 @@
 use clap::{ArgMatches, Command};
 use yunbase_cli::exit::Exit;
 
-use super::{recover, recovery, serve, setup};
+use super::{export_discarded, recover, recovery, serve, setup};
 
 /// Adds them to the client commands.
 pub(super) fn add(client: Command) -> Command {
@@ -11,7 +11,9 @@ pub(super) fn add(client: Command) -> Command {
         .subcommand(serve::command())
         .subcommand(setup::command())
         .subcommand(recovery::command())
-        .mut_subcommand("cluster", |cluster| cluster.subcommand(recover::command()))
+        .mut_subcommand("cluster", |cluster| {
+            cluster.subcommand(recover::command()).subcommand(export_discarded::command())
+        })
 }
 
 /// Runs the command if it is one of them.
@@ -20,6 +22,9 @@ pub(super) fn run(matches: &ArgMatches) -> Option<Exit> {
         Some(("serve", matches)) => serve::run(matches),
         Some(("cluster", cluster)) if cluster.subcommand_name() == Some("recover") => {
             recover::run(cluster.subcommand_matches("recover").unwrap_or(cluster))
+        }
+        Some(("cluster", cluster)) if cluster.subcommand_name() == Some(export_discarded::NAME) => {
+            export_discarded::run(cluster.subcommand_matches(export_discarded::NAME).unwrap_or(cluster))
         }
         Some(("setup", matches)) => setup::run(matches),
         Some(("recovery", matches)) => recovery::run(matches),

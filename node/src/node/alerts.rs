@@ -3,6 +3,7 @@
 mod background;
 
 use std::future::ready;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::system_store::{Scope, SystemStore};
-use yunbase_consensus::GroupId;
+use yunbase_consensus::{GroupId, discarded_replicas};
 use yunbase_files::status::StatusBoard;
 use yunbase_functions::record::FUNCTIONS;
 use yunbase_https::Https;
@@ -78,6 +79,9 @@ pub(super) fn start(node: &Replication, services: &Services) {
         let found = https.iter().filter_map(|https| observe_certificate(id, https));
         ready(found.collect())
     });
+
+    let discarded = node.host.discarded_dir();
+    alerts.probe("probe-discarded", &[Kind::ReplicaDiscarded], move || observe_discarded(id, discarded.clone()));
 
     let refusals = services.refusals.clone();
     alerts.probe("probe-overload", &[Kind::NodeOverloaded], move || {
@@ -184,6 +188,15 @@ async fn observe_disks(node: Arc<Replication>, chunks: StatusBoard) -> Observati
         found.present.push(failed);
     }
     found
+}
+
+/// Each copy of a discarded replica is an alert until an operator deletes it.
+async fn observe_discarded(node: u64, folder: PathBuf) -> Observation {
+    let condition = |copy: &PathBuf| Condition::of_node(Kind::ReplicaDiscarded, node, 0).about(&copy.to_string_lossy());
+    match tokio::task::spawn_blocking(move || discarded_replicas(&folder)).await {
+        Ok(Ok(copies)) => copies.iter().map(condition).collect(),
+        _ => Observation::unknown(),
+    }
 }
 
 fn observe_certificate(node: u64, https: &Https) -> Option<Condition> {

@@ -13,6 +13,7 @@ mod t30_cluster;
 mod t35_removal;
 mod t36_divergence;
 mod t37_required_upgrade;
+mod t38_disk_snapshots;
 mod t40_files;
 mod t45_departure;
 mod t50_kill;

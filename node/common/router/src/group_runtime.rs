@@ -33,6 +33,8 @@ use crate::scans::{Origin, Scans};
 
 /// Pause between attempts at a barrier while there is no leader; a new one cuts it short.
 const BARRIER_PAUSE: Duration = Duration::from_millis(100);
+/// From this feature level on, every node can read a log with a hash chain.
+const HISTORY_CHECK_LEVEL: u32 = 6;
 
 /// What came of one attempt at a call.
 #[derive(Debug)]
@@ -256,6 +258,9 @@ impl GroupRuntime {
 
     /// Has one command committed and applied. While the disk is nearly full, only urgent commands are.
     pub async fn propose(&self, command: Bytes, deadline: Instant) -> Attempt<Bytes> {
+        if self.database.level() >= HISTORY_CHECK_LEVEL {
+            self.group.enable_history_check();
+        }
         let deadline = tokio::time::Instant::from_std(deadline);
         let mut outcome = self.group.propose(command.clone(), deadline).await;
         if matches!(outcome, Err(ProposeError::DiskFull)) {

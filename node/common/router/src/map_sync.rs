@@ -49,12 +49,17 @@ impl Router {
         let (Some(local), began) = (self.group(CLUSTER), Instant::now()) else {
             return false;
         };
+        let known = self.map.position();
         if local.group().read_barrier_by(barrier, deadline.into()).await.is_err() {
             return false;
         }
         let Ok(position) = local.database().last_change() else {
             return false;
         };
+        // The barrier covers all that any replica had applied, unless that replica had another history.
+        if known > position {
+            self.map.forget_position();
+        }
         if self.map.position() < position {
             // Other callers may rely on this reload, so it must finish even if this request is dropped.
             let (database, map) = (local.database().clone(), self.map.clone());

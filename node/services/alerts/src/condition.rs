@@ -18,6 +18,8 @@ pub enum Kind {
     NodeLost,
     /// The subject is the name of the fault, and the detail is what was observed.
     NodeUnfit,
+    /// The subject is the folder with the copy of a replica that had another history than the majority.
+    ReplicaDiscarded,
     /// The value is the free space in MiB.
     DiskLow,
     /// The value is the number of chunk disks that accept no writes.
@@ -72,7 +74,8 @@ impl Kind {
     pub(crate) fn is_local(self) -> bool {
         matches!(
             self,
-            Self::DiskLow
+            Self::ReplicaDiscarded
+                | Self::DiskLow
                 | Self::DiskFailed
                 | Self::CertificateMissing
                 | Self::CertificateExpiring

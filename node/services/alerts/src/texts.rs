@@ -62,6 +62,12 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
             format!("Start it, repair the network, or run `yunbase cluster remove {node}`."),
         ),
         Kind::NodeUnfit => (format!("Node {node} is unfit ({subject})"), format!("The node reports that {detail}.")),
+        Kind::ReplicaDiscarded => (
+            format!("Node {node} had writes that the other nodes lack"),
+            format!(
+                "Nodes may have returned to disk snapshots of different ages. The cluster continues without these writes. Read them on that node with `yunbase cluster export-discarded {subject} --to DIR`, and then delete the copy."
+            ),
+        ),
         Kind::DiskLow => (
             format!("Node {node} is low on disk space in {subject}"),
             format!("{value} MiB are free. Free some space or enlarge the disk."),
@@ -200,6 +206,12 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
             let (problem, remedy) = chinese_fault(subject);
             (format!("节点 {node} {problem}"), remedy.into())
         }
+        Kind::ReplicaDiscarded => (
+            format!("节点 {node} 曾有其他节点没有的写入"),
+            format!(
+                "各节点可能回滚到了不同时间的磁盘快照。集群继续运行，但不包含这些写入。请在该节点上运行 `yunbase cluster export-discarded {subject} --to DIR` 读取它们，然后删除这份副本。"
+            ),
+        ),
         Kind::DiskLow => {
             (format!("节点 {node} 的 {subject} 磁盘空间不足"), format!("剩余 {value} MiB。请清理空间或扩容磁盘。"))
         }

@@ -97,6 +97,10 @@ impl Checker {
             if self.peers.router().group(group.id()).is_none() {
                 return group.id();
             }
+            if group.group().is_stray() {
+                // Its leader rebuilds it unasked.
+                continue;
+            }
             if group.group().is_quarantined() {
                 self.rebuild(group).await;
                 continue;

@@ -242,6 +242,11 @@ impl SharedMap {
         *self.refreshes.position.lock()
     }
 
+    /// Lets the next map be installed although it is older: this one is of a history that group 0 has discarded.
+    pub fn forget_position(&self) {
+        *self.refreshes.position.lock() = Position::default();
+    }
+
     /// Replaces everything with what was read from group 0, unless that is older or this node cannot decrypt it.
     pub(crate) fn install(&self, loaded: Loaded) {
         let Loaded { position, mut map, aliases, policies, lifecycle, token_salts } = loaded;
