@@ -62,7 +62,7 @@ enum Command {
         #[command(flatten)]
         common: Common,
     },
-    /// Test consensus alone, with a simulated network, clock and disk
+    /// Test consensus and the database with a simulated network, clock and disk
     Simulate {
         /// Single seed to run with an event trace, or the first seed with --seeds
         #[arg(long, default_value_t = 1)]

@@ -12,7 +12,7 @@
 //! | what breaks them | `nemesis` |
 //! | one run: seed, load, faults, recovery, verdict; which runs there are | `run`, `plan` |
 //! | the page that tells of it | `report` |
-//! | consensus alone, on a simulated network, clock and disk | `simulation` |
+//! | consensus and the database, on a simulated network, clock and disk | `simulation` |
 //!
 //! # What it promises
 //! * A seed fixes the schedule of operations and faults.

@@ -151,6 +151,7 @@ pub const MUTANTS: &[Mutant] = &[
     ),
     simulated("forget-vote", "a restarted node forgets whom it voted for"),
     simulated("vote-before-fsync", "a vote is given before it is on the disk"),
+    simulated("no-history-check", "a replica follows a leader whose history contradicts its own"),
     simulated("partial-snapshot-install", "a snapshot is taken note of, but a state that is there already stays"),
 ];
 

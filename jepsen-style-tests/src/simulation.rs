@@ -1,37 +1,38 @@
-//! A deterministic simulation of consensus: several nodes of the real consensus crate in one thread, with
-//! network, clock, disks and chance simulated, under faults that no machine room survives this often. The
-//! same seed gives the same run, event by event; thousands of runs an hour cost one core.
+//! A deterministic simulation of a replicated database: several nodes of the real consensus crate, each applying to a
+//! real database, in one thread. Network, clock, disks and chance are simulated. The same seed gives the same run, event
+//! by event.
 //!
 //! # Map
 //! * `profile` is what a seed makes of a run; `world` the machines; `life` what cuts a killed process off.
-//! * `clients` ask, `faults` break, `recovery` heals and waits.
-//! * `judge` holds the invariants; `registers`, `command` and `state` are what is replicated.
+//! * `state` connects a replica to its database, and `store` hashes what that holds.
+//! * `clients` run the workloads on the collections of `schema`; `link` takes their requests to the nodes.
+//! * `faults` break, `recovery` heals and waits.
+//! * `judge` holds the invariants of replicas; `histories` gives what clients saw to the checkers.
 //! * `torn_files` is what a power loss does to a snapshot that is not complete.
 //! * `trace` is what two runs of a seed are compared by.
 //!
 //! # What is real and what is not
-//! Real: openraft and everything of the consensus crate above its seams, log engine with its batches and
-//! recovery included. Simulated: the peer network, time (a clock per node that runs fast or slow; it never
-//! jumps, since consensus asks the monotonic clock alone), random numbers, the log's disk below the
-//! write-ahead log, the state machine and its disk. Snapshots are real files, of which a crash tears those
-//! that were not synced.
+//! Real: openraft, the consensus crate above its seams with its log engine, and `yunbase-docdb-core` on its memory
+//! store. Simulated: the peer network, time (a clock per node that runs fast or slow, and never jumps), random numbers,
+//! the log's disk below the write-ahead log, and the database's disk. Snapshots are real files, of which a crash tears
+//! those that were not synced. The router and the services are not part of it.
 
 mod clients;
-mod command;
 mod faults;
+mod histories;
 mod judge;
 mod life;
+mod link;
 mod profile;
 mod recovery;
-mod registers;
+mod schema;
 mod state;
+mod store;
 mod torn_files;
 mod trace;
 mod world;
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use rand::SeedableRng;
@@ -42,7 +43,7 @@ use yunbase_consensus::Determinism;
 pub use judge::{Counts, Violation};
 pub use profile::Fault;
 
-use clients::{Client, Shared};
+use clients::Client;
 use profile::Profile;
 use trace::Trace;
 use world::World;
@@ -84,8 +85,14 @@ pub enum Sabotage {
     LyingDisks,
     /// Reads do not wait for a barrier.
     ReadsWithoutBarrier,
-    /// Sessions do not travel with snapshots.
-    ForgottenSessions,
+    /// Apply does not find the outcome of a write with an idempotency key.
+    ForgottenWriteKeys,
+    /// A snapshot lacks one index entry.
+    OmittedIndexEntry,
+    /// One node applies commands with its own time instead of the proposer's.
+    NodeDependentResult,
+    /// Replicas do not check that their histories agree.
+    NoHistoryCheck,
 }
 
 /// What came of a seed.
@@ -215,19 +222,11 @@ async fn run(seed: u64, options: &SimulationOptions, folder: PathBuf) -> Outcome
     }
 
     recovery::form(&world).await;
-    world.network().set_faults(world.profile().network.clone());
-
-    let shared = Arc::new(Shared::default());
-    let clients: Vec<_> = (1..=world.profile().clients)
-        .map(|id| tokio::spawn(Client::new(id, seed, world.clone(), shared.clone()).run()))
-        .collect();
-    faults::run(&world, Instant::now() + options.fault_time).await;
-    shared.stop.store(true, Ordering::Release);
-    let served_after = recovery::recover(&world, options).await;
-    for client in clients {
-        if client.await.is_err() {
-            world.judge(|judge| judge.violated("harness", "a client panicked".to_owned()));
-        }
+    let mut served_after = Duration::ZERO;
+    if schema::create(&world).await.is_some() {
+        served_after = exercise(&world, options).await;
+    } else {
+        world.judge(|judge| judge.violated("forms", "the collections were not created".to_owned()));
     }
     world.inspect();
 
@@ -245,6 +244,35 @@ async fn run(seed: u64, options: &SimulationOptions, folder: PathBuf) -> Outcome
         },
         violations,
     })
+}
+
+/// Runs clients under faults, heals, and judges. Returns the time from the healing to the first acknowledged write.
+async fn exercise(world: &World, options: &SimulationOptions) -> Duration {
+    if world.profile().disks_return() {
+        for node in world.machines() {
+            world.save_disks(node);
+        }
+    }
+    world.network().set_faults(world.profile().network.clone());
+    let end = Instant::now() + options.fault_time;
+    let clients: Vec<_> =
+        (1..=world.profile().clients).map(|id| tokio::spawn(Client::new(id, world, end).run())).collect();
+    faults::run(world, end).await;
+    let served_after = recovery::heal(world, options).await;
+    for client in clients {
+        if client.await.is_err() {
+            world.judge(|judge| judge.violated("harness", "a client panicked".to_owned()));
+        }
+    }
+    recovery::converge(world, Instant::now() + options.converge_within).await;
+    if world.judge(|judge| judge.violations().is_empty()) {
+        let observer = Client::new(0, world, Instant::now() + options.converge_within);
+        if observer.observe().await.is_none() {
+            world.judge(|judge| judge.violated("converges after faults end", "a final request failed".to_owned()));
+        }
+        world.histories(|histories| world.judge(|judge| histories.finish(judge)));
+    }
+    served_after
 }
 
 #[cfg(test)]

@@ -1,192 +1,145 @@
-//! Clients: each does one operation after another, repeats what it does not know the outcome of, and
-//! tells the judge what it was told.
+//! Clients: in each burst they do a few operations of any workload, and record what they were told.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Duration;
+mod documents;
+mod once;
+mod transactions;
 
-use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::time::Instant;
-use yunbase_consensus::{Barrier, NodeId, ProposeError};
 
-use super::Sabotage;
-use super::command::{Action, SimCommand, SimReply};
-use super::world::{Process, World};
-
-/// Pause before an operation that was refused is tried again.
-const RETRY_PAUSE: Duration = Duration::from_millis(15);
-
-/// What all clients share.
-#[derive(Default)]
-pub(super) struct Shared {
-    /// The clients end after the operation they are at.
-    pub(super) stop: AtomicBool,
-    /// The last value written: each write has its own.
-    pub(super) values: AtomicU64,
-}
+use super::histories::Workload;
+use super::link::{Failure, Link};
+use super::schema::pause;
+use super::world::World;
+use crate::history::{Event, Kind, Value};
 
 /// A client.
 pub(super) struct Client {
     id: u64,
-    number: u64,
     world: World,
-    shared: Arc<Shared>,
+    link: Link,
     random: StdRng,
-    /// Who was said to lead.
-    hint: Option<NodeId>,
-    /// The last value seen of any key: what to compare with.
-    seen: u64,
+    until: Instant,
+    /// The last value seen in each register: what to compare with.
+    seen: BTreeMap<i64, i64>,
+    /// The `_id` and the number of the seat that it holds.
+    seat: Option<(i64, i64)>,
+    /// Whether it has made a bulk write.
+    has_restocked: bool,
 }
 
-/// What came of an attempt.
-enum Attempt {
-    Done(u64, SimReply),
-    Refused(Option<NodeId>),
-    Unknown,
+/// An operation that has been invoked.
+struct Open {
+    workload: Workload,
+    f: &'static str,
+    value: Value,
 }
 
 impl Client {
-    /// A client whose choices follow from `seed`.
-    pub(super) fn new(id: u64, seed: u64, world: World, shared: Arc<Shared>) -> Self {
+    /// A client that works until `until`.
+    pub(super) fn new(id: u64, world: &World, until: Instant) -> Self {
         Self {
             id,
-            number: 0,
-            world,
-            shared,
-            random: StdRng::seed_from_u64(seed ^ (0x636C_6965_6E74 + id)),
-            hint: None,
-            seen: 0,
+            world: world.clone(),
+            link: Link::new(world, until),
+            random: StdRng::seed_from_u64(world.draw(|random| random.random())),
+            until,
+            seen: BTreeMap::new(),
+            seat: None,
+            has_restocked: false,
         }
     }
 
-    fn stops(&self) -> bool {
-        self.shared.stop.load(Ordering::Acquire)
-    }
-
-    /// Works until told to stop.
+    /// Works until its time is over, or the run has failed.
     pub(super) async fn run(mut self) {
-        while !self.stops() {
-            let think = self.random.random_range(0..=self.world.profile().think_ms);
-            tokio::time::sleep(Duration::from_millis(think)).await;
-            let key = self.random.random_range(0..self.world.profile().keys);
-            match self.random.random_range(0..10) {
-                0..4 => self.read(key).await,
-                4..8 => {
-                    let value = self.new_value();
-                    self.command(key, Action::Write(value)).await;
-                }
-                _ => {
-                    let value = self.new_value();
-                    let action = Action::CompareAndSet(self.seen, value);
-                    self.command(key, action).await;
-                }
-            }
-        }
-    }
-
-    fn new_value(&self) -> u64 {
-        self.shared.values.fetch_add(1, Ordering::Relaxed) + 1
-    }
-
-    /// Who was said to lead, or anybody.
-    fn choose(&mut self) -> Option<Process> {
-        let hinted = self.hint.and_then(|hint| self.world.process(hint));
-        if hinted.is_some() && self.random.random_bool(0.9) {
-            return hinted;
-        }
-        let mut processes = self.world.processes();
-        if processes.is_empty() {
-            return None;
-        }
-        let chosen = self.random.random_range(0..processes.len());
-        Some(processes.swap_remove(chosen))
-    }
-
-    async fn read(&mut self, key: u64) {
-        let processes = self.world.processes();
-        if processes.is_empty() {
-            return;
-        }
-        let process = &processes[self.random.random_range(0..processes.len())];
-        let by_lease = self.world.profile().clocks_agree() && self.random.random_bool(0.3);
-        let barrier = if by_lease { Barrier::Lease } else { Barrier::Quorum };
-        let patience = Duration::from_millis(self.random.random_range(100..1500));
-        let floor = self.world.judge(|judge| judge.floor());
-        let deadline = Instant::now() + patience;
-        let careless = self.world.sabotaged_by(Sabotage::ReadsWithoutBarrier);
-        let passed = async {
-            match careless {
-                true => Ok(process.state.look(|state| state.last.map_or(0, |last| last.0))),
-                false => process.group.read_barrier_by(barrier, deadline).await,
-            }
-        };
-        let (client, node) = (self.id, process.node);
-        match process.life.lived_through(passed).await {
-            Some(Ok(index)) => {
-                let (value, last) = process.state.look(|state| (state.value(key), state.last));
-                self.seen = value;
-                self.world.event(format_args!(
-                    "c{client} read {key}={value} from {node} at {last:?} after {index} {barrier:?}"
-                ));
-                self.world.judge(|judge| judge.read(key, value, last, index, floor));
-            }
-            Some(Err(_)) | None => {
-                self.world.event(format_args!("c{client} no barrier at {node}"));
-                self.world.judge(|judge| judge.read_failed());
-            }
-        }
-    }
-
-    /// Repeats a command until its outcome is known, or the client is told to stop.
-    async fn command(&mut self, key: u64, action: Action) {
-        self.number += 1;
-        let floor = self.world.judge(|judge| judge.floor());
-        let mut command = SimCommand { client: self.id, number: self.number, attempt: 0, key, action };
         loop {
-            if let Some(process) = self.choose() {
-                match self.attempt(&process, &command).await {
-                    Attempt::Done(index, reply) => {
-                        self.hint = Some(process.node);
-                        self.world.event(format_args!("{command:?} done at {index}: {reply:?}"));
-                        self.world.judge(|judge| judge.acknowledged(&command, floor, index, reply));
-                        return;
-                    }
-                    Attempt::Refused(hint) => {
-                        self.hint = hint;
-                        self.world.judge(|judge| judge.refused(&command));
-                    }
-                    Attempt::Unknown => {
-                        self.hint = None;
-                        self.world.event(format_args!("{command:?} unknown"));
-                        self.world.judge(|judge| judge.unknown());
-                    }
+            tokio::time::sleep_until(self.world.in_burst_after(Instant::now())).await;
+            for _ in 0..self.draw(1..3) {
+                if Instant::now() >= self.until || self.world.judge(|judge| !judge.violations().is_empty()) {
+                    return;
                 }
-                command.attempt += 1;
+                // The history has the outcome.
+                let _: Result<(), Failure> = self.operate().await;
             }
-            if self.stops() {
-                return;
-            }
-            tokio::time::sleep(RETRY_PAUSE).await;
         }
     }
 
-    async fn attempt(&mut self, process: &Process, command: &SimCommand) -> Attempt {
-        let patience = Duration::from_millis(self.random.random_range(50..1500));
-        let deadline = Instant::now() + patience;
-        let proposed = process.group.propose(Bytes::from(command.encode()), deadline);
-        match process.life.lived_through(proposed).await {
-            Some(Ok(proposed)) => match SimReply::decode(&proposed.reply) {
-                Some(reply) => Attempt::Done(proposed.log_index, reply),
-                None => {
-                    self.world.judge(|judge| judge.violated("harness", "not a reply".to_owned()));
-                    Attempt::Unknown
-                }
-            },
-            Some(Err(ProposeError::NotLeader { leader })) => Attempt::Refused(leader.map(|(leader, _)| leader)),
-            Some(Err(ProposeError::Unknown { .. })) | None => Attempt::Unknown,
-            Some(Err(_)) => Attempt::Refused(None),
+    async fn operate(&mut self) -> Result<(), Failure> {
+        match self.draw(0..24) {
+            0..4 => self.read_register().await,
+            4..6 => self.write_register().await,
+            6 => self.swap_register().await,
+            7..10 => self.append().await,
+            10..12 => self.transfer().await,
+            12 => self.read_accounts().await,
+            13 => self.request(false).await,
+            14 => self.request(true).await,
+            15 => self.call().await,
+            16..19 => self.change_seat().await,
+            19 => self.find_seat().await,
+            20 => self.check_seats().await,
+            21 => self.change_index().await,
+            22 => self.restock().await,
+            _ => self.read_stock().await,
         }
     }
+
+    /// After the faults: writes once, and then reads what each checker needs for a verdict.
+    pub(super) async fn observe(mut self) -> Option<()> {
+        self.request(true).await.ok()?;
+        loop {
+            let outcomes = [
+                self.read_register().await,
+                self.read_lists().await,
+                self.read_accounts().await,
+                self.read_marks().await,
+                self.check_seats().await,
+                self.read_stock().await,
+            ];
+            if outcomes.iter().all(Result::is_ok) {
+                return Some(());
+            }
+            pause(self.until).await?;
+        }
+    }
+
+    fn draw(&mut self, range: Range<i64>) -> i64 {
+        self.random.random_range(range)
+    }
+
+    fn record(&self, workload: Workload, kind: Kind, f: &str, value: Value) {
+        self.world.event(format_args!("c{} {workload:?} {kind:?} {f} {value}", self.id));
+        let event = Event { index: 0, time: 0, kind, process: self.id, f: f.to_owned(), value, error: None };
+        self.world.histories(|histories| histories.record(workload, event));
+    }
+
+    fn invoke(&self, workload: Workload, f: &'static str, value: Value) -> Open {
+        self.record(workload, Kind::Invoke, f, value.clone());
+        Open { workload, f, value }
+    }
+
+    /// Records the end of an operation that returns a value.
+    fn complete(&self, open: Open, result: Result<Value, Failure>) -> Result<(), Failure> {
+        let (kind, value, outcome) = match result {
+            Ok(value) => (Kind::Ok, value, Ok(())),
+            Err(Failure::Refused) => (Kind::Fail, open.value, Err(Failure::Refused)),
+            Err(Failure::Unknown) => (Kind::Info, open.value, Err(Failure::Unknown)),
+        };
+        self.record(open.workload, kind, open.f, value);
+        outcome
+    }
+
+    /// Records the end of a write.
+    fn settle<T>(&self, open: Open, result: Result<T, Failure>) -> Result<(), Failure> {
+        let result = result.map(|_| open.value.clone());
+        self.complete(open, result)
+    }
+}
+
+fn pair(key: i64, value: Value) -> Value {
+    Value::List(vec![Value::Int(key), value])
 }

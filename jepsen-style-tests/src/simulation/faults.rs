@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use rand::RngExt;
+use rand::seq::SliceRandom as _;
 use tokio::time::Instant;
-use yunbase_consensus::{GroupStatus, MembershipChange, NodeId};
+use yunbase_consensus::{DiskRoom, GroupStatus, MembershipChange, NodeId};
 
 use super::profile::{Fault, weather};
 use super::world::{GROUP, Process, World};
@@ -15,6 +16,9 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// How long an operator waits for a change of members.
 const OPERATOR_PATIENCE: Duration = Duration::from_millis(1500);
+
+/// The voters that a group of one grows to.
+pub(super) const VOTERS_WANTED: usize = 3;
 
 /// Looks after the world until `end`, without breaking it.
 pub(super) async fn look_until(world: &World, end: Instant) {
@@ -30,7 +34,15 @@ pub(super) async fn look_until(world: &World, end: Instant) {
 pub(super) async fn run(world: &World, end: Instant) {
     while Instant::now() < end && world.judge(|judge| judge.violations().is_empty()) {
         let pause = world.draw(|random| random.random_range(20..=world.profile().fault_pause_ms));
-        look_until(world, (Instant::now() + Duration::from_millis(pause)).min(end)).await;
+        let next = world.in_burst_after(Instant::now() + Duration::from_millis(pause / 2));
+        look_until(world, next.min(end)).await;
+        if world.profile().disks_return() && world.judge(|judge| judge.counts().returns == 0) {
+            for node in world.machines() {
+                if world.draw(|random| random.random_bool(0.5)) {
+                    world.save_disks(node);
+                }
+            }
+        }
         restart_some(world).await;
         let faults = &world.profile().faults;
         if faults.is_empty() {
@@ -120,6 +132,78 @@ async fn strike(world: &World, fault: Fault) {
         }
         Fault::Transfer => transfer(world).await,
         Fault::Membership => change_members(world).await,
+        Fault::DiskFull => fill_disk(world),
+        Fault::Growth => drop(tokio::spawn(grow(world.clone()))),
+        Fault::DiskReturn => return_disks(world).await,
+    }
+}
+
+/// Frees some disks, and fills one.
+fn fill_disk(world: &World) {
+    for node in world.machines() {
+        if world.draw(|random| random.random_bool(0.7)) {
+            world.set_room(node, DiskRoom::Enough);
+        }
+    }
+    let Some(process) = any_process(world) else {
+        return;
+    };
+    let fullness: u8 = world.draw(|random| random.random_range(0..3));
+    world.event(format_args!("disk of {} has fullness {fullness}", process.node));
+    world.set_room(process.node, if fullness == 0 { DiskRoom::Low } else { DiskRoom::Full });
+    if fullness == 2 {
+        process.state.fail_writes(true);
+    }
+}
+
+/// Returns the disks of all machines, or sometimes of one. A majority then works for a while without the others.
+///
+/// It happens once in a run. Disks that return to different histories may have no majority, and must then elect nobody.
+async fn return_disks(world: &World) {
+    if world.judge(|judge| judge.counts().returns > 0) {
+        return;
+    }
+    let mut machines = world.machines();
+    world.draw(|random| machines.shuffle(random));
+    if let Some(last) = machines.last() {
+        world.save_disks(*last);
+    }
+    let is_one = world.draw(|random| random.random_bool(0.2));
+    world.return_disks(&machines[..if is_one { 1 } else { machines.len() }]);
+    for node in &machines[..=machines.len() / 2] {
+        world.start(*node).await;
+    }
+    let alone_ms = world.draw(|random| random.random_range(0..3000));
+    look_until(world, Instant::now() + Duration::from_millis(alone_ms)).await;
+}
+
+/// The next step towards [`VOTERS_WANTED`]; `None` when there are enough, or no step can be taken yet.
+pub(super) fn growth_step(world: &World, status: &GroupStatus) -> Option<MembershipChange> {
+    let members = &status.members;
+    if members.changing || members.voters.len() >= VOTERS_WANTED {
+        return None;
+    }
+    let outside = world.machines().into_iter().find(|node| !members.peers.contains_key(node));
+    let promotes_one = world.draw(|random| random.random_bool(0.5));
+    match (outside, members.learners.first()) {
+        (_, Some(learner)) if promotes_one => Some(MembershipChange::Promote([*learner].into())),
+        (Some(node), _) => Some(MembershipChange::AddLearner(node, world.peer(node))),
+        (None, _) => Some(MembershipChange::Promote(members.learners.clone())),
+    }
+}
+
+/// Two learners and two promotions, each in a burst, where the next fault may strike.
+async fn grow(world: World) {
+    for _ in 0..4 {
+        let Some(leader) = world.leader() else {
+            return;
+        };
+        let status = leader.group.status();
+        let Some(step) = growth_step(&world, &status) else {
+            return;
+        };
+        change(&world, &leader, &status, step).await;
+        tokio::time::sleep_until(world.in_burst_after(Instant::now())).await;
     }
 }
 
@@ -195,13 +279,17 @@ async fn change_members(world: &World) {
             return;
         };
         let status = leader.group.status();
-        let Some(change) = choose_change(world, &status) else {
-            continue;
-        };
-        let deadline = Instant::now() + OPERATOR_PATIENCE;
-        let changed = leader.group.change_members(change.clone(), status.members.version, deadline);
-        let changed = leader.life.lived_through(changed).await;
-        let changed = changed.map(|result| result.is_ok());
-        world.event(format_args!("change {change:?}: {changed:?}"));
+        if let Some(step) = choose_change(world, &status) {
+            change(world, &leader, &status, step).await;
+        }
     }
+}
+
+/// Asks `leader` for a change of the members that `status` shows.
+pub(super) async fn change(world: &World, leader: &Process, status: &GroupStatus, step: MembershipChange) {
+    let deadline = Instant::now() + OPERATOR_PATIENCE;
+    let changed = leader.group.change_members(step.clone(), status.members.version, deadline);
+    let changed = leader.life.lived_through(changed).await;
+    let changed = changed.map(|result| result.is_ok());
+    world.event(format_args!("change {step:?}: {changed:?}"));
 }

@@ -1,28 +1,31 @@
-//! The invariants. The judge sees every entry and vote that a disk takes, every command that a replica
+//! The invariants of replicas. The judge sees every entry and vote that a disk takes, every command that a replica
 //! applies and every answer that a client gets, and says at once what must not be.
 //!
+//! Each proposal has its own number, and a state is named by the last one applied to it.
+//!
 //! * *Log matching* (Raft, figure 3): an entry is named by index, term and leader. Wherever it is written
-//!   it has the same content and the same entry before it; by induction logs that share an entry share
-//!   all before it.
+//!   it has the same content and the same entry before it.
 //! * *Votes* never go back, not even over a crash.
-//! * *State-machine equality*: every replica's hash of the commands it applied is the same at the same
-//!   place of the log. Committed entries are those that some replica applied, so this also holds
-//!   leader completeness: a leader without one would overwrite it.
-//! * *Acknowledged commands* were applied, once, with the reply that the model gives, after everything
-//!   that was acknowledged before they were asked for. A command that was refused is never applied.
-//! * *Reads* are of a state that holds everything acknowledged before they were asked for, and return
-//!   what the model holds there. With the order of the log given, this and the point before are
-//!   linearizability, checked in constant time an operation.
-//! * *Election safety* is weaker than in the paper, by openraft's design: a term may have several leaders,
-//!   ordered by node id, like terms are by number. What is unique is the leader of a term *and id*; that
-//!   no two of them commit different entries is what the points above check.
+//! * *One history*: every replica applies a command at the same place and to the same state, and a new command follows
+//!   the latest one. This includes leader completeness: a leader without a committed entry would overwrite it.
+//! * *State-machine equality*: replicas give the same reply to a command, and hold the same bytes at the same index, also
+//!   after a restart or a snapshot.
+//! * *Acknowledged commands* were applied, with that reply. A command that was refused is never applied.
+//! * *Real time*: a command or a read comes after everything that any client had seen before it was sent.
+//!
+//! Disks that return to earlier states lose acknowledged commands, and let terms recur. Until the members have converged,
+//! histories may therefore fork, and real time does not hold; log matching is not checked again. A command must still follow
+//! the same state everywhere, so that no state is mixed from two histories, and a replica may serve only its leader's history.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{HashMap, HashSet};
 
 use yunbase_consensus::{Ballot, DiskRecord, NodeId};
 
-use super::command::{Place, SimCommand, SimReply};
-use super::registers::Registers;
+/// The number of a proposal, and the name of the state after it. The empty state is 0.
+pub(super) type CommandId = u64;
+
+/// Where a command stands in the log: the index of its entry, and its position there.
+pub(super) type Place = (u64, u32);
 
 /// Violations kept; the first is the one that matters.
 const VIOLATIONS_MAX: usize = 8;
@@ -53,6 +56,12 @@ pub struct Counts {
     pub applied: u64,
     /// Snapshots that were restored.
     pub restored: u64,
+    /// Times that a replica's content was compared with an earlier one at the same index.
+    pub compared: u64,
+    /// Times that disks returned to earlier states.
+    pub returns: u64,
+    /// Commands that began another history after such a return.
+    pub forks: u64,
     /// Entries that disks took.
     pub entries_written: u64,
     /// Votes that disks took.
@@ -62,30 +71,32 @@ pub struct Counts {
 /// What the judge knows of an entry: a hash of its content, and the entry before it.
 type Known = (u64, Option<Ballot>);
 
-/// See the module.
+/// A command as the first replica applied it.
+#[derive(Debug)]
+struct Applied {
+    before: CommandId,
+    /// The commands up to it, including itself.
+    depth: u64,
+    place: Place,
+    reply: Vec<u8>,
+}
+
+/// See the module. Its maps are only looked up, because their order is random.
 #[derive(Debug, Default)]
 pub(super) struct Judge {
-    model: Registers,
-    /// The digest after each command of the log.
-    digests: BTreeMap<Place, u64>,
-    /// For each key the values it had, with the place that set them.
-    versions: BTreeMap<u64, Vec<(Place, u64)>>,
-    /// The first reply to each command, by client and number.
-    replies: BTreeMap<(u64, u64), SimReply>,
-    /// Attempts that were applied.
-    attempts: BTreeSet<(u64, u64, u64)>,
-    /// Attempts that were refused.
-    refused: BTreeSet<(u64, u64, u64)>,
-    /// Only looked up, never iterated.
+    commands: HashMap<CommandId, Applied>,
+    /// The latest state.
+    head: CommandId,
+    /// Disks have returned, and the members have not converged since.
+    may_fork: bool,
+    /// The hash of the content, by state and stored progress.
+    contents: HashMap<(CommandId, Vec<u8>), u128>,
+    refused: HashSet<CommandId>,
     entries: HashMap<(u64, Ballot), Known>,
-    /// The largest log index that some client knows to be committed.
+    /// The greatest depth that a client has seen.
     floor: u64,
     violations: Vec<Violation>,
     counts: Counts,
-}
-
-fn attempt(command: &SimCommand) -> (u64, u64, u64) {
-    (command.client, command.number, command.attempt)
 }
 
 impl Judge {
@@ -106,9 +117,8 @@ impl Judge {
         self.counts
     }
 
-    /// The state that the log so far leads to.
-    pub(super) fn model(&self) -> &Registers {
-        &self.model
+    fn depth(&self, state: CommandId) -> u64 {
+        self.commands.get(&state).map_or(0, |command| command.depth)
     }
 
     /// A disk took an entry or a vote.
@@ -121,7 +131,7 @@ impl Judge {
                     known.1 = *previous;
                 }
                 let same_before = previous.is_none() || known.1 == *previous;
-                if known.0 != *content || !same_before {
+                if (known.0 != *content || !same_before) && self.counts.returns == 0 {
                     let detail = format!(
                         "node {node} wrote entry {index} of {ballot:?} after {previous:?}; elsewhere it has other content or follows {:?}",
                         known.1
@@ -139,94 +149,97 @@ impl Judge {
         }
     }
 
-    /// A replica applied a command.
-    pub(super) fn applied(&mut self, node: NodeId, place: Place, command: &SimCommand, reply: SimReply, digest: u64) {
-        if let Some(known) = self.digests.get(&place) {
-            if *known != digest {
-                self.violated(
-                    "state-machine equality",
-                    format!("node {node} differs from another replica at {place:?}"),
+    /// A replica applied the command `id` to the state `before`.
+    pub(super) fn applied(&mut self, node: NodeId, before: CommandId, id: CommandId, place: Place, reply: &[u8]) {
+        if let Some(known) = self.commands.get(&id) {
+            if (known.before, known.place) != (before, place) {
+                let detail = format!(
+                    "node {node} applied command {id} at {place:?} after {before}, another at {:?} after {}",
+                    known.place, known.before
                 );
+                self.violated("one history", detail);
+            } else if known.reply != reply {
+                self.violated("state-machine equality", format!("node {node} gave another reply to command {id}"));
+            }
+            if before == self.head {
+                self.head = id;
             }
             return;
         }
-        if let Some((last, _)) = self.digests.last_key_value()
-            && *last > place
-        {
-            let detail = format!(
-                "node {node} applied {command:?} at {place:?}, where others that went on to {last:?} have nothing"
-            );
-            self.violated("state-machine equality", detail);
-            return;
+        if before != self.head {
+            self.counts.forks += 1;
+            if !self.may_fork {
+                let detail = format!("node {node} applied command {id} after {before}; the latest is {}", self.head);
+                self.violated("one history", detail);
+            }
         }
-        if self.refused.contains(&attempt(command)) {
-            let detail = format!("{command:?} was refused and yet applied at {place:?}");
-            self.violated("a refused command never happens", detail);
+        if self.refused.contains(&id) {
+            self.violated("a refused command never happens", format!("command {id} was applied at {place:?}"));
         }
         self.counts.applied += 1;
-        self.attempts.insert(attempt(command));
-        let before = self.model.value(command.key);
-        let expected = self.model.apply(place, command);
-        self.digests.insert(place, self.model.digest);
-        if self.model.digest != digest || expected != reply {
-            self.violated("state-machine equality", format!("node {node} differs from the model at {place:?}"));
-        }
-        let after = self.model.value(command.key);
-        if after != before {
-            let versions = self.versions.entry(command.key).or_default();
-            versions.push((place, after));
-        }
-        let first = self.replies.entry((command.client, command.number)).or_insert(expected);
-        if *first != expected {
-            let detail = format!("{command:?} took effect at {:?} and again", first.effect);
-            self.violated("a repeated command takes effect once", detail);
+        let depth = self.depth(before) + 1;
+        self.commands.insert(id, Applied { before, depth, place, reply: reply.to_vec() });
+        self.head = id;
+    }
+
+    /// A replica in `state` has stored `progress`, and its content has this hash.
+    pub(super) fn holds(&mut self, node: NodeId, state: CommandId, progress: Vec<u8>, hash: u128) {
+        let Some(known) = self.contents.insert((state, progress), hash) else {
+            return;
+        };
+        self.counts.compared += 1;
+        if known != hash {
+            self.violated("state-machine equality", format!("node {node} has other content after command {state}"));
         }
     }
 
     /// A replica replaced its state by a snapshot.
-    pub(super) fn restored(&mut self, node: NodeId, last: Option<Place>, digest: u64) {
+    pub(super) fn restored(&mut self) {
         self.counts.restored += 1;
-        let known = last.map_or(Some(0), |last| self.digests.get(&last).copied());
-        if known != Some(digest) {
-            let detail = format!("node {node} restored a state that nobody had at {last:?}");
-            self.violated("state-machine equality", detail);
+    }
+
+    /// Disks have returned to earlier states.
+    pub(super) fn disks_returned(&mut self) {
+        self.counts.returns += 1;
+        self.may_fork = true;
+    }
+
+    /// All members are in `state`.
+    pub(super) fn converged(&mut self, state: CommandId) {
+        if std::mem::take(&mut self.may_fork) {
+            (self.head, self.floor) = (state, self.depth(state));
+        } else if state != self.head {
+            let detail = format!("the members end at command {state}; the latest is {}", self.head);
+            self.violated("acknowledged commands are there at the end", detail);
         }
     }
 
-    /// What a client that asks now must see: the largest index known to be committed.
+    /// The depth that a request which is sent now must see.
     pub(super) fn floor(&self) -> u64 {
         self.floor
     }
 
-    /// A client got a reply to a command that it first sent when the floor was `floor`.
-    pub(super) fn acknowledged(&mut self, command: &SimCommand, floor: u64, log_index: u64, reply: SimReply) {
+    /// A client got a reply to a command that it sent when the floor was `floor`.
+    pub(super) fn acknowledged(&mut self, id: CommandId, floor: u64, log_index: u64, reply: &[u8]) {
         self.counts.acknowledged += 1;
-        let known = self.replies.get(&(command.client, command.number));
-        if known != Some(&reply) {
-            let detail = format!("{command:?} was answered {reply:?}; the log says {known:?}");
+        if !self.commands.get(&id).is_some_and(|known| known.reply == reply && known.place.0 == log_index) {
+            let detail = format!("no replica applied command {id} at {log_index} with the client's reply");
             self.violated("an acknowledged command is applied", detail);
+            return;
         }
-        if !self.attempts.contains(&attempt(command)) {
-            let detail = format!("this attempt of {command:?} was answered and never applied");
-            self.violated("an acknowledged command is applied", detail);
+        let depth = self.depth(id);
+        if depth <= floor && !self.may_fork {
+            self.violated("real time", format!("command {id} has depth {depth}, and was sent after {floor} was seen"));
         }
-        if reply.effect.0 <= floor || log_index < reply.effect.0 {
-            let detail = format!(
-                "{command:?} took effect at {:?}, asked for after {floor} was known, answered from {log_index}",
-                reply.effect
-            );
-            self.violated("real time", detail);
-        }
-        self.floor = self.floor.max(log_index);
+        self.floor = self.floor.max(depth);
     }
 
-    /// A client was told that an attempt has not happened and never will.
-    pub(super) fn refused(&mut self, command: &SimCommand) {
+    /// A client was told that a command has not happened and never will.
+    pub(super) fn refused(&mut self, id: CommandId) {
         self.counts.refused += 1;
-        self.refused.insert(attempt(command));
-        if self.attempts.contains(&attempt(command)) {
-            let detail = format!("{command:?} was refused after it was applied");
-            self.violated("a refused command never happens", detail);
+        self.refused.insert(id);
+        if self.commands.contains_key(&id) {
+            self.violated("a refused command never happens", format!("command {id} was refused after it was applied"));
         }
     }
 
@@ -240,55 +253,42 @@ impl Judge {
         self.counts.reads_failed += 1;
     }
 
-    /// A client read `value` of `key` from a replica at `last` after a barrier at `index`; it asked when
-    /// the floor was `floor`.
-    pub(super) fn read(&mut self, key: u64, value: u64, last: Option<Place>, index: u64, floor: u64) {
+    /// A replica in `state` passed a barrier that was asked for when the floor was `floor`. `leader` is the state of the
+    /// node that led it throughout, if one did.
+    pub(super) fn read(&mut self, node: NodeId, state: CommandId, floor: u64, leader: Option<CommandId>) {
         self.counts.reads += 1;
-        if index < floor {
-            let detail = format!("a read was served at {index}, {floor} was known before");
-            self.violated("real time", detail);
+        let depth = self.depth(state);
+        if depth < floor && !self.may_fork {
+            self.violated("real time", format!("node {node} served depth {depth} after {floor} was seen"));
         }
-        let covered = (index, u32::MAX);
-        let after_last = last.map_or((0, 0), |(index, position)| (index, position + 1));
-        if after_last < covered
-            && let Some((missing, _)) = self.digests.range(after_last..covered).next()
-        {
-            let detail = format!("a read at {last:?} after barrier {index} lacks {missing:?}");
-            self.violated("a barrier covers the state", detail);
+        if let Some(leader) = leader.filter(|leader| !self.are_one_history(state, *leader)) {
+            let detail = format!("node {node} served the state after command {state}; its leader's is after {leader}");
+            self.violated("one history", detail);
         }
-        let expected = self.versions.get(&key).and_then(|versions| {
-            let until = versions.partition_point(|(place, _)| Some(*place) <= last);
-            versions[..until].last()
-        });
-        let expected = expected.map_or(0, |(_, value)| *value);
-        if expected != value {
-            let detail = format!("read {value} of key {key} at {last:?}, which held {expected}");
-            self.violated("a read returns what was written", detail);
+        self.floor = self.floor.max(depth);
+    }
+
+    /// Whether one of the two states led to the other.
+    fn are_one_history(&self, one: CommandId, other: CommandId) -> bool {
+        let (early, mut late) = if self.depth(one) <= self.depth(other) { (one, other) } else { (other, one) };
+        for _ in self.depth(early)..self.depth(late) {
+            late = self.commands.get(&late).map_or(0, |command| command.before);
         }
-        let seen = last.map_or(index, |(last, _)| last.max(index));
-        self.floor = self.floor.max(seen);
+        late == early
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::command::Action;
     use super::*;
 
-    fn write(client: u64, number: u64, value: u64) -> SimCommand {
-        SimCommand { client, number, attempt: 0, key: 1, action: Action::Write(value) }
-    }
-
-    /// A judge and a replica that applied writes of 10 and 11 at indexes 1 and 2.
-    fn after_two() -> (Judge, Registers, Vec<SimReply>) {
-        let (mut judge, mut replica) = (Judge::default(), Registers::default());
-        let replies = [(1, 10), (2, 11)].map(|(index, value)| {
-            let command = write(1, index, value);
-            let reply = replica.apply((index, 0), &command);
-            judge.applied(1, (index, 0), &command, reply, replica.digest);
-            reply
-        });
-        (judge, replica, replies.to_vec())
+    /// Node 1 has applied the commands 1 and 2.
+    fn after_two() -> Judge {
+        let mut judge = Judge::default();
+        judge.applied(1, 0, 1, (1, 0), b"one");
+        judge.applied(1, 1, 2, (2, 0), b"two");
+        judge.holds(1, 2, vec![2], 7);
+        judge
     }
 
     fn invariants(judge: &Judge) -> Vec<&'static str> {
@@ -296,53 +296,47 @@ mod tests {
     }
 
     #[test]
-    fn accepts_a_history_that_is_right() {
-        let (mut judge, replica, replies) = after_two();
-        judge.acknowledged(&write(1, 1, 10), 0, 1, replies[0]);
-        judge.acknowledged(&write(1, 2, 11), 1, 2, replies[1]);
-        judge.read(1, 11, replica.last, 2, 2);
-        judge.restored(2, replica.last, replica.digest);
-        assert_eq!(judge.violations(), []);
-    }
-
-    #[test]
     fn notices_a_replica_that_differs() {
-        let (mut judge, _, _) = after_two();
-        let mut other = Registers::default();
-        let command = write(1, 2, 11);
-        let reply = other.apply((2, 0), &command);
-        judge.applied(2, (2, 0), &command, reply, other.digest);
-        judge.restored(2, Some((1, 0)), 99);
-        let late = write(2, 1, 5);
-        let reply = other.apply((1, 1), &late);
-        judge.applied(3, (1, 1), &late, reply, other.digest);
-        assert_eq!(invariants(&judge), ["state-machine equality"; 3]);
-    }
-
-    #[test]
-    fn notices_reads_that_are_stale_or_wrong() {
-        let (mut judge, replica, replies) = after_two();
-        judge.acknowledged(&write(1, 2, 11), 1, 2, replies[1]);
-        judge.read(1, 10, Some((1, 0)), 1, judge.floor());
-        judge.read(1, 10, replica.last, 2, 0);
-        judge.read(1, 10, Some((1, 0)), 2, 0);
-        let expected = ["real time", "a read returns what was written", "a barrier covers the state"];
+        let mut judge = after_two();
+        judge.applied(2, 0, 1, (1, 0), b"one");
+        judge.holds(2, 2, vec![2], 7);
+        assert_eq!(judge.violations(), []);
+        judge.applied(2, 1, 2, (2, 0), b"other");
+        judge.holds(2, 2, vec![2], 8);
+        judge.applied(3, 0, 2, (2, 0), b"two");
+        judge.applied(3, 1, 3, (2, 0), b"three");
+        let expected = ["state-machine equality", "state-machine equality", "one history", "one history"];
         assert_eq!(invariants(&judge), expected);
     }
 
     #[test]
-    fn notices_acknowledgements_without_an_effect() {
-        let (mut judge, _, replies) = after_two();
-        judge.acknowledged(&write(1, 3, 12), 0, 3, replies[1]);
-        judge.acknowledged(&write(1, 1, 10), 1, 1, replies[0]);
-        judge.refused(&write(1, 1, 10));
-        let expected = [
-            "an acknowledged command is applied",
-            "an acknowledged command is applied",
-            "real time",
-            "a refused command never happens",
-        ];
+    fn notices_stale_reads_and_acknowledgements_without_an_effect() {
+        let mut judge = after_two();
+        judge.acknowledged(2, 1, 2, b"two");
+        judge.read(1, 2, judge.floor(), Some(2));
+        assert_eq!(judge.violations(), []);
+        judge.read(2, 1, judge.floor(), Some(2));
+        judge.acknowledged(3, 0, 3, b"three");
+        judge.acknowledged(1, 1, 1, b"one");
+        judge.refused(1);
+        let expected =
+            ["real time", "an acknowledged command is applied", "real time", "a refused command never happens"];
         assert_eq!(invariants(&judge), expected);
+    }
+
+    #[test]
+    fn returned_disks_may_fork_the_history_but_not_mix_it() {
+        let mut judge = after_two();
+        judge.disks_returned();
+        judge.applied(2, 1, 3, (2, 0), b"three");
+        judge.applied(2, 3, 4, (3, 0), b"four");
+        judge.read(3, 1, 2, Some(4));
+        assert_eq!(judge.violations(), []);
+        judge.read(1, 2, 0, Some(4));
+        judge.applied(1, 2, 4, (3, 0), b"four");
+        judge.converged(4);
+        judge.applied(1, 2, 5, (3, 0), b"five");
+        assert_eq!(invariants(&judge), ["one history"; 3]);
     }
 
     #[test]

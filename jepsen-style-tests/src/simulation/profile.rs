@@ -10,6 +10,7 @@ use yunbase_consensus::{
     ApplyOptions, CompactionOptions, HostOptions, LogOptions, ProposalOptions, RaftOptions, SimFaults, SnapshotOptions,
     TransferOptions,
 };
+use yunbase_docdb_core::limits::STEP_DOCUMENTS_MAX;
 
 /// A fault, or a thing that an operator does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,9 +41,16 @@ pub enum Fault {
     Transfer,
     /// A node is added, given a vote, or removed.
     Membership,
+    /// A disk is nearly full or full, or has room again.
+    DiskFull,
+    /// A group that began with one voter grows to three, while other faults go on.
+    Growth,
+    /// Disks return to earlier states, each to its own.
+    DiskReturn,
 }
 
-const ALL: [Fault; 13] = [
+/// The faults that any run may have.
+const COMMON: [Fault; 14] = [
     Fault::Crash,
     Fault::CrashAll,
     Fault::CrashLeader,
@@ -56,6 +64,7 @@ const ALL: [Fault; 13] = [
     Fault::Snapshot,
     Fault::Transfer,
     Fault::Membership,
+    Fault::DiskFull,
 ];
 
 /// See the module.
@@ -67,10 +76,14 @@ pub(super) struct Profile {
     pub(super) spares: u64,
     /// Clients at work.
     pub(super) clients: u64,
-    /// Registers.
-    pub(super) keys: u64,
-    /// Longest pause between a client's operations, in milliseconds.
-    pub(super) think_ms: u64,
+    /// Registers, and lists in use at a time.
+    pub(super) keys: i64,
+    /// Documents that a bulk write changes.
+    pub(super) stock: i64,
+    /// Time between bursts of operations, in milliseconds. Bursts give full batches and conflicts with few commands.
+    pub(super) burst_ms: u64,
+    /// The clients begin within so many milliseconds of a burst, and so do faults.
+    pub(super) spread_ms: u64,
     /// The faults that may happen.
     pub(super) faults: Vec<Fault>,
     /// Longest pause between faults, in milliseconds.
@@ -111,15 +124,22 @@ pub(super) fn calm() -> SimFaults {
 impl Profile {
     /// The profile of a run.
     pub(super) fn draw(random: &mut StdRng) -> Self {
-        let voters = if random.random_bool(0.2) { 5 } else { 3 };
-        let spares = random.random_range(1..3);
+        let usual = if random.random_bool(0.2) { 5 } else { 3 };
+        let (voters, spares, own, unfit): (u64, u64, Option<Fault>, &[Fault]) = match random.random_range(0..5) {
+            // The only voter has nobody to replace a damaged log from.
+            0 => (1, 2, Some(Fault::Growth), &[Fault::Damage]),
+            // Disks that return to different memberships can be two groups that never speak to each other.
+            1 => (usual, 0, Some(Fault::DiskReturn), &[Fault::Damage, Fault::Membership]),
+            _ => (usual, random.random_range(1..3), None, &[]),
+        };
         let drifts = random.random_bool(0.5);
         let clock_rates = (0..voters + spares + 2).map(|_| match drifts {
             true => random.random_range(0.8..1.25),
             false => 1.0,
         });
         let clock_rates = clock_rates.collect();
-        let faults: Vec<Fault> = ALL.into_iter().filter(|_| random.random_bool(0.45)).collect();
+        let faults = COMMON.into_iter().filter(|fault| !unfit.contains(fault) && random.random_bool(0.45));
+        let faults: Vec<Fault> = faults.chain(own).chain(own).collect();
         let small_or = |random: &mut StdRng, small: usize, usual: usize| match random.random_bool(0.5) {
             true => random.random_range(1..=small),
             false => usual,
@@ -144,8 +164,8 @@ impl Profile {
         };
         let compaction = CompactionOptions {
             interval: Duration::from_millis(random.random_range(50..500)),
-            flush_entries: random.random_range(5..80),
-            snapshot_entries: random.random_range(5..100),
+            flush_entries: random.random_range(5..40),
+            snapshot_entries: random.random_range(5..60),
             keep_entries: random.random_range(0..20),
             purge_entries: random.random_range(1..20),
             ..CompactionOptions::default()
@@ -171,7 +191,9 @@ impl Profile {
             spares,
             clients: random.random_range(3..9),
             keys: random.random_range(1..6),
-            think_ms: random.random_range(2..40),
+            stock: if random.random_bool(0.03) { STEP_DOCUMENTS_MAX as i64 + 1 } else { 3 },
+            burst_ms: random.random_range(300..900),
+            spread_ms: random.random_range(0..40),
             faults,
             fault_pause_ms: random.random_range(200..3000),
             network: weather(random),
@@ -184,6 +206,11 @@ impl Profile {
             apply,
             log,
         }
+    }
+
+    /// Whether disks may return to earlier states.
+    pub(super) fn disks_return(&self) -> bool {
+        self.faults.contains(&Fault::DiskReturn)
     }
 
     /// Whether clocks run at the same rate, which reads by lease rely on.

@@ -3,22 +3,20 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use rand::RngExt;
 use tokio::time::Instant;
-use yunbase_consensus::{MembershipChange, NodeId};
+use yunbase_consensus::{DiskRoom, MembershipChange, NodeId};
+use yunbase_docdb_core::command::open_session;
 
 use super::SimulationOptions;
-use super::command::{Action, SimCommand, SimReply};
+use super::faults::{self, VOTERS_WANTED};
+use super::link::propose;
 use super::world::{Process, World};
 
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// How long a new cluster may take to elect its first leader.
 const FORM_WITHIN: Duration = Duration::from_secs(5);
-
-/// The client that asks after the healing.
-const LAST_CLIENT: u64 = 1 << 32;
 
 /// Waits until the voters have the first membership: what an operator waits for before using a cluster.
 pub(super) async fn form(world: &World) {
@@ -33,8 +31,8 @@ pub(super) async fn form(world: &World) {
     world.judge(|judge| judge.violated("forms", "no first leader was elected".to_owned()));
 }
 
-/// Heals the world and waits until it has recovered; returns the time until it served.
-pub(super) async fn recover(world: &World, options: &SimulationOptions) -> Duration {
+/// Heals the world and waits until it serves; returns how long that took.
+pub(super) async fn heal(world: &World, options: &SimulationOptions) -> Duration {
     world.heal_network();
     for node in world.damaged() {
         world.lose(node);
@@ -45,6 +43,7 @@ pub(super) async fn recover(world: &World, options: &SimulationOptions) -> Durat
         if let Some(disk) = world.log_disk(node) {
             disk.clear_failures();
         }
+        world.set_room(node, DiskRoom::Enough);
         if world.process(node).is_none() {
             world.start(node).await;
         }
@@ -59,16 +58,11 @@ pub(super) async fn recover(world: &World, options: &SimulationOptions) -> Durat
         );
         world.judge(|judge| judge.violated("serves soon after faults end", detail));
     }
-    let served = served.unwrap_or(options.serve_within);
-    converge(world, Instant::now() + options.converge_within).await;
-    served
+    served.unwrap_or(options.serve_within)
 }
 
 /// Writes until a write is acknowledged.
 async fn serve(world: &World, healed: Instant, within: Duration) -> Option<Duration> {
-    let floor = world.judge(|judge| judge.floor());
-    let mut command =
-        SimCommand { client: LAST_CLIENT, number: 1, attempt: 0, key: 0, action: Action::Write(u64::MAX) };
     while healed.elapsed() < within {
         tokio::time::sleep(PAUSE).await;
         world.inspect();
@@ -76,17 +70,10 @@ async fn serve(world: &World, healed: Instant, within: Duration) -> Option<Durat
         let Some(leader) = world.leader() else {
             continue;
         };
-        let deadline = Instant::now() + Duration::from_millis(500);
-        let payload = Bytes::from(command.encode());
-        let proposed = leader.life.lived_through(leader.group.propose(payload, deadline));
-        if let Some(Ok(proposed)) = proposed.await
-            && let Some(reply) = SimReply::decode(&proposed.reply)
-        {
-            world.judge(|judge| judge.acknowledged(&command, floor, proposed.log_index, reply));
-            world.event(format_args!("serves at {}", proposed.log_index));
+        let command = open_session(world.now_ms(leader.node)).ok()?;
+        if propose(world, &leader, &command, Duration::from_millis(500)).await.is_ok() {
             return Some(healed.elapsed());
         }
-        command.attempt += 1;
     }
     None
 }
@@ -99,8 +86,8 @@ async fn restart(world: &World) {
     }
 }
 
-/// Takes lost machines out of the group, then waits until all its members hold the same.
-async fn converge(world: &World, deadline: Instant) {
+/// Takes lost machines out of the group, completes its growth, then waits until all its members hold the same.
+pub(super) async fn converge(world: &World, deadline: Instant) {
     let mut obstacle = "nobody leads".to_owned();
     while Instant::now() < deadline {
         world.inspect();
@@ -134,25 +121,31 @@ async fn is_converged(world: &World, leader: &Process) -> Result<(), String> {
     if status.members.changing {
         return Err("a change of members is half done".to_owned());
     }
-    let last = leader.state.look(|state| (state.last, state.digest));
+    if status.members.voters.len() < VOTERS_WANTED {
+        if let Some(step) = faults::growth_step(world, &status) {
+            faults::change(world, leader, &status, step).await;
+        }
+        return Err(format!("the voters are {:?}", status.members.voters));
+    }
+    let mut processes = Vec::new();
     for node in status.members.peers.keys() {
-        let Some(process) = world.process(*node) else {
-            return Err(format!("node {node} is down"));
-        };
-        let own = process.state.look(|state| (state.last, state.digest));
-        if own != last {
-            let follower = status.followers.get(node);
+        let process = world.process(*node).ok_or_else(|| format!("node {node} is down"))?;
+        let barrier = process.life.lived_through(process.group.read_barrier(soon)).await;
+        if !matches!(barrier, Some(Ok(_))) {
             return Err(format!(
-                "node {node} is at {own:?}, the leader at {last:?}; the leader sees {follower:?}, its snapshot is at {:?}, its log purged to {:?}",
-                status.snapshot, status.purged
+                "node {node} gives no barrier; the leader sees {:?}, its snapshot is at {:?}, its log purged to {:?}",
+                status.followers.get(node),
+                status.snapshot,
+                status.purged
             ));
         }
-        let barrier = process.life.lived_through(process.group.read_barrier(soon));
-        if !matches!(barrier.await, Some(Ok(_))) {
-            return Err(format!("node {node} gives no barrier"));
-        }
+        processes.push(process);
     }
-    Ok(())
+    let last = leader.state.last();
+    match processes.iter().find(|process| process.state.last() != last) {
+        Some(other) => Err(format!("node {} is at command {}, the leader at {last}", other.node, other.state.last())),
+        None => Ok(()),
+    }
 }
 
 /// One step of taking a lost member out: put a new one beside it where there are too few, then remove it.
@@ -197,17 +190,15 @@ async fn replace(world: &World, leader: &Process, lost: NodeId) -> String {
     text
 }
 
-/// What the replicas hold is what the log says.
+/// The members hold the latest state, and the database's own digest agrees that they are equal.
 fn compare(world: &World, leader: &Process) {
-    let held = leader.state.look(Clone::clone);
+    let members = leader.group.status().members.peers;
+    let processes = members.keys().filter_map(|node| world.process(*node));
+    let digests: Vec<_> = processes.map(|process| (process.node, process.state.database().digest().ok())).collect();
     world.judge(|judge| {
-        if *judge.model() != held {
-            let detail = format!(
-                "the leader ends at {:?} with other registers than the log gives at {:?}",
-                held.last,
-                judge.model().last
-            );
-            judge.violated("acknowledged commands are there at the end", detail);
+        if let Some((node, _)) = digests.iter().find(|(_, digest)| digest.is_none() || *digest != digests[0].1) {
+            judge.violated("state-machine equality", format!("node {node} ends with another digest"));
         }
+        judge.converged(leader.state.last());
     });
 }

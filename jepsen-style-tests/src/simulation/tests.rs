@@ -1,4 +1,4 @@
-//! The simulation itself: it is repeatable, it gets somewhere, and the seeds that once found a bug pass.
+//! The simulation itself: it is repeatable, it gets somewhere, and it finds deliberate bugs.
 
 use super::*;
 
@@ -29,8 +29,11 @@ fn a_seed_gives_the_same_run_twice() {
 fn seeds_pass_and_get_somewhere() {
     let options = SimulationOptions::default();
     let mut hashes = std::collections::BTreeSet::new();
+    let (mut compared, mut forks) = (0, 0);
     let summary = run_many(1, SEEDS, &options, |outcome| {
         check(outcome);
+        compared += outcome.counts.compared;
+        forks += outcome.counts.forks;
         hashes.insert(outcome.trace_hash)
     });
     let summary = summary.unwrap();
@@ -38,40 +41,45 @@ fn seeds_pass_and_get_somewhere() {
     assert!(summary.acknowledged > SEEDS * 50, "{summary:?}");
     assert!(summary.reads > SEEDS * 50, "{summary:?}");
     assert!(summary.restored > 0, "{summary:?}");
+    assert!(compared > SEEDS * 50, "{compared} comparisons of replicas");
+    assert!(forks > 0, "no returned disk led to a second history");
 }
 
-/// Seeds that found a bug, and what it was. They stand for as long as the runs that they give go the same way.
-const FOUND: [(u64, &str); 2] = [
-    (1174, "a refusal that came late kept a follower at its snapshot"),
-    (2269, "what lay between snapshot and purged log could be given to nobody"),
-];
-
-#[test]
-fn seeds_that_found_a_bug_pass() {
-    for (seed, what) in FOUND {
-        let outcome = run_seed(seed, &SimulationOptions::default()).unwrap();
-        assert!(outcome.is_valid(), "{what}: {:?}", outcome.violations);
-    }
-}
-
-/// The first of some seeds that shows a deliberate bug, and the invariant that it violates.
-fn first_violation(sabotage: Sabotage) -> Option<&'static str> {
+/// The invariant that a deliberate bug violates in the first seed that shows it. That seed must repeat exactly.
+fn first_violation(sabotage: Sabotage) -> &'static str {
     let options = SimulationOptions { sabotage: Some(sabotage), ..SimulationOptions::default() };
     let summary = run_many(1, 5 * SEEDS, &options, Outcome::is_valid).unwrap();
-    summary.failures.first().map(|outcome| outcome.violations[0].invariant)
+    let failure = summary.failures.first().expect("no seed shows the bug");
+    assert_eq!(&run_seed(failure.seed, &options).unwrap(), failure);
+    failure.violations[0].invariant
 }
 
 #[test]
 fn notices_disks_that_lie() {
-    assert!(first_violation(Sabotage::LyingDisks).is_some());
+    assert_ne!(first_violation(Sabotage::LyingDisks), "harness");
 }
 
 #[test]
 fn notices_reads_without_a_barrier() {
-    assert_eq!(first_violation(Sabotage::ReadsWithoutBarrier), Some("real time"));
+    assert_eq!(first_violation(Sabotage::ReadsWithoutBarrier), "real time");
 }
 
 #[test]
-fn notices_sessions_that_a_snapshot_forgets() {
-    assert!(first_violation(Sabotage::ForgottenSessions).is_some());
+fn notices_a_forgotten_write_key() {
+    assert_eq!(first_violation(Sabotage::ForgottenWriteKeys), "dedup");
+}
+
+#[test]
+fn notices_an_index_entry_that_a_snapshot_omits() {
+    assert_eq!(first_violation(Sabotage::OmittedIndexEntry), "state-machine equality");
+}
+
+#[test]
+fn notices_a_result_that_depends_on_the_node() {
+    assert_eq!(first_violation(Sabotage::NodeDependentResult), "state-machine equality");
+}
+
+#[test]
+fn notices_returned_disks_without_the_history_check() {
+    assert_eq!(first_violation(Sabotage::NoHistoryCheck), "one history");
 }

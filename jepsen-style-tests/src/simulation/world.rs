@@ -1,22 +1,28 @@
 //! The simulated cluster: processes that start and are killed, their disks, the network between them.
 
+mod disks;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
+use tokio::time::Instant;
 use yunbase_consensus::{
-    ClusterId, Group, GroupId, Host, HostOptions, LogEngine, MemoryDisk, NodeId, Peer, RaftRuntime, Role, SimNetwork,
+    ClusterId, DiskRoom, Group, GroupId, Host, HostOptions, LogEngine, MemoryDisk, NodeId, Peer, RaftRuntime, Role,
+    SimNetwork,
 };
 
 use super::Sabotage;
+use super::histories::Histories;
 use super::judge::Judge;
 use super::life::{Ear, Life, Mouth};
 use super::profile::{Profile, calm};
-use super::state::{SimState, StateDisk};
+use super::state::{EPOCH_MS, SimState, StateDisk};
 use super::torn_files;
 use super::trace::Trace;
 
@@ -42,6 +48,9 @@ pub(super) struct Process {
 struct Machine {
     log_disk: Arc<MemoryDisk>,
     state_disk: StateDisk,
+    room: DiskRoom,
+    /// Earlier states of its disks.
+    saves: Vec<disks::Saved>,
     starts: u32,
     process: Option<Process>,
     /// Between the decision to start and the running process.
@@ -65,6 +74,9 @@ struct Inner {
     folder: PathBuf,
     network: SimNetwork,
     judge: Arc<Mutex<Judge>>,
+    histories: Mutex<Histories>,
+    began: Instant,
+    numbers: AtomicI64,
     trace: Mutex<Trace>,
     machines: Mutex<BTreeMap<NodeId, Machine>>,
     random: Arc<Mutex<StdRng>>,
@@ -82,6 +94,9 @@ impl World {
                 folder,
                 network,
                 judge: Arc::default(),
+                histories: Mutex::default(),
+                began: Instant::now(),
+                numbers: AtomicI64::new(0),
                 trace: Mutex::new(trace),
                 machines: Mutex::default(),
                 random: Arc::new(Mutex::new(StdRng::seed_from_u64(seed ^ 0x776F_726C))),
@@ -107,6 +122,29 @@ impl World {
     /// Asks or tells the judge.
     pub(super) fn judge<T>(&self, ask: impl FnOnce(&mut Judge) -> T) -> T {
         ask(&mut self.inner.judge.lock())
+    }
+
+    /// Adds to the clients' histories.
+    pub(super) fn histories<T>(&self, ask: impl FnOnce(&mut Histories) -> T) -> T {
+        ask(&mut self.inner.histories.lock())
+    }
+
+    /// A positive number that is given out only once.
+    pub(super) fn new_number(&self) -> i64 {
+        self.inner.numbers.fetch_add(1, Ordering::Relaxed) + 1
+    }
+
+    /// A machine's wall clock. Each is a second ahead of the one before.
+    pub(super) fn now_ms(&self, node: NodeId) -> i64 {
+        EPOCH_MS + self.inner.began.elapsed().as_millis() as i64 + 1000 * node as i64
+    }
+
+    /// A moment in the first burst of operations that begins after `earliest`.
+    pub(super) fn in_burst_after(&self, earliest: Instant) -> Instant {
+        let Profile { burst_ms, spread_ms, .. } = self.inner.profile;
+        let burst = (earliest - self.inner.began).as_millis() as u64 / burst_ms + 1;
+        let delay_ms = self.draw(|random| random.random_range(0..=spread_ms));
+        self.inner.began + Duration::from_millis(burst * burst_ms + delay_ms)
     }
 
     /// Notes an event.
@@ -138,6 +176,8 @@ impl World {
             Machine {
                 log_disk,
                 state_disk: StateDisk::default(),
+                room: DiskRoom::Enough,
+                saves: Vec::new(),
                 starts: 0,
                 process: None,
                 starting: false,
@@ -236,7 +276,10 @@ impl World {
         };
         machine.starting = false;
         match opened {
-            Ok(process) => machine.process = Some(process),
+            Ok(process) => {
+                process.host.set_disk_room(machine.room);
+                machine.process = Some(process);
+            }
             Err(error) => {
                 // A damaged disk may be refused; nothing else may.
                 if !machine.damaged {
@@ -282,18 +325,20 @@ impl World {
         let log = LogEngine::simulated(log_disk.mount(), &self.inner.profile.log, latency)
             .map_err(|error| format!("log: {:?}", error.kind()))?;
         let mouth = Mouth { network: self.inner.network.clone(), life: life.clone() };
-        let mut options = HostOptions::new(node, CLUSTER, Arc::new(mouth), folder);
+        let mut options = HostOptions::new(node, CLUSTER, Arc::new(mouth), folder.join("snapshots"));
         options.runtime = RaftRuntime::Current;
         self.inner.profile.configure(node, &mut options);
         let host = Host::start(options, log).map_err(|error| format!("host: {error}"))?;
         if self.inner.seed % 2 == 1 {
             host.enable_fast_failover();
         }
+        if !self.sabotaged_by(Sabotage::NoHistoryCheck) {
+            host.enable_history_check();
+        }
         let ear = Ear { handler: host.peer_handler(), life: life.clone() };
-        let forgets = self.sabotaged_by(Sabotage::ForgottenSessions);
         let judge = self.inner.judge.clone();
-        let state = SimState::open(node, life.clone(), judge, state_disk, forgets);
-        let state = Arc::new(state);
+        let state = SimState::open(node, life.clone(), judge, state_disk, self.inner.sabotage);
+        let state = Arc::new(state.map_err(|error| format!("database: {error}"))?);
         let opened = host.open_group(GROUP, state.clone()).await;
         let group = opened.map_err(|error| format!("group: {error}"))?;
         self.inner.network.attach(node, Arc::new(ear));
@@ -333,6 +378,8 @@ impl World {
     /// Kills the processes that stopped by themselves, as an operator would, to start them again.
     pub(super) fn reap(&self) {
         for process in self.processes() {
+            // A node does this at intervals too.
+            process.group.update_admission();
             let status = process.group.status();
             if status.role != Role::Stopped {
                 continue;

@@ -28,6 +28,13 @@ impl MemoryStore {
     }
 }
 
+/// The copy shares the maps until either store is written.
+impl Clone for MemoryStore {
+    fn clone(&self) -> Self {
+        Self { families: RwLock::new(Arc::clone(&self.families.read())) }
+    }
+}
+
 struct MemoryView<'a>(&'a [Map; 4]);
 
 impl View for MemoryView<'_> {
