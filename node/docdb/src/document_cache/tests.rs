@@ -94,7 +94,7 @@ fn a_view_agrees_with_rocksdb_beside_a_writer() {
     std::thread::scope(|scope| {
         scope.spawn(|| {
             for n in 0..5_000_u32 {
-                let value = Some(n.to_be_bytes().to_vec()).filter(|_| n % 5 != 0);
+                let value = (n % 5 != 0).then_some(n.to_be_bytes().to_vec());
                 let mut batch = batch(b"a", value.as_deref());
                 if n % 500 == 0 {
                     batch = range_deletion();
