@@ -137,7 +137,7 @@ fn headers_of(fields: &Fields) -> S3Result<HeaderMap> {
             // The policy covers every other field, and none is an option of the upload.
             _ => continue,
         };
-        let parsed = (HeaderName::try_from(header), HeaderValue::try_from(value));
+        let parsed = (HeaderName::try_from(header), HeaderValue::from_bytes(value.as_bytes()));
         let (Ok(header), Ok(value)) = parsed else {
             return Err(malformed(format!("{name:?} is not valid as a header")));
         };
@@ -156,7 +156,7 @@ fn tags_of(xml: &str) -> S3Result<String> {
 
 /// As in S3, a redirect that is not a URL is ignored.
 fn is_web_url(url: &str) -> bool {
-    (url.starts_with("https://") || url.starts_with("http://")) && HeaderValue::from_str(url).is_ok()
+    (url.starts_with("https://") || url.starts_with("http://")) && HeaderValue::from_bytes(url.as_bytes()).is_ok()
 }
 
 fn success(bucket: &str, record: &FileRecord, redirect: Option<&str>, status: Option<&str>) -> HttpResponse {
@@ -164,7 +164,7 @@ fn success(bucket: &str, record: &FileRecord, redirect: Option<&str>, status: Op
     let mut response = HttpResponse::new(Body::empty());
     let mut headers = Sum::of(record).map(|sum| sum.headers()).unwrap_or_default();
     let mut set = |name: HeaderName, value: &str| {
-        if let Ok(value) = HeaderValue::from_str(value) {
+        if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
             headers.insert(name, value);
         }
     };

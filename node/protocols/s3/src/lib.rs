@@ -34,6 +34,7 @@ mod moment;
 mod multipart;
 mod objects;
 mod operations;
+mod overrides;
 mod pending;
 mod query;
 mod server;

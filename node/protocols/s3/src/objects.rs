@@ -60,7 +60,6 @@ macro_rules! read {
             accept_ranges: Some(BYTES.to_owned()),
             content_length: i64::try_from(span.bytes.end - span.bytes.start).ok(),
             content_range: span.content_range,
-            content_type: Some(record.content_type.clone()),
             e_tag: Some(etag(&record)),
             last_modified: Some(moment::of_ms(record.modified_at_ms)),
             metadata,
@@ -171,9 +170,10 @@ fn response_headers(
     overrides: [(HeaderName, Option<String>); 6],
 ) -> S3Result<HeaderMap> {
     let mut headers: HeaderMap = record.stored_headers().collect();
+    headers.extend(HeaderValue::from_bytes(record.content_type.as_bytes()).map(|value| (header::CONTENT_TYPE, value)));
     for (name, value) in overrides {
         let Some(value) = value else { continue };
-        let value = HeaderValue::try_from(value)
+        let value = HeaderValue::from_bytes(value.as_bytes())
             .map_err(|_| s3_error!(InvalidArgument, "response-{name} is not valid as a header"))?;
         headers.insert(name, value);
     }

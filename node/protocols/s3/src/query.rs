@@ -56,7 +56,7 @@ impl Query {
     /// Adds the options in the query to `headers`.
     pub(super) fn add_options(&self, headers: &mut HeaderMap) -> S3Result<()> {
         for (name, value) in self.0.iter().filter(|(name, _)| is_option(name)) {
-            let parsed = (HeaderName::try_from(name), HeaderValue::try_from(value));
+            let parsed = (HeaderName::try_from(name), HeaderValue::from_bytes(value.as_bytes()));
             let (Ok(header), Ok(value)) = parsed else {
                 return Err(s3_error!(InvalidArgument, "the query parameter {name:?} is not valid as a header"));
             };

@@ -79,6 +79,7 @@ pub(super) fn protocol(service: S3Service) -> s3s::service::S3Service {
     let mut operations = S3ServiceBuilder::new(service);
     operations.set_config(config.clone());
     operations.set_validation(EnvironmentNames);
+    operations.set_access(crate::overrides::OwnOverrides);
     let mut signatures = S3ServiceBuilder::new(NoOperations);
     signatures.set_config(config);
     signatures.set_auth(keyring.clone());

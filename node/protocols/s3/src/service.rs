@@ -58,9 +58,11 @@ impl S3 for S3Service {
         context.respond(self.put(&context, req.input, body_context).await)
     }
 
-    async fn get_object(&self, req: S3Request<GetObjectInput>) -> S3Result<S3Response<GetObjectOutput>> {
+    async fn get_object(&self, mut req: S3Request<GetObjectInput>) -> S3Result<S3Response<GetObjectOutput>> {
+        // `OwnOverrides` has moved it there.
+        let input = req.extensions.remove().unwrap_or(req.input);
         let context = RequestContext::of(&req.extensions)?;
-        context.respond(self.get(&context, req.input).await)
+        context.respond(self.get(&context, input).await)
     }
 
     async fn head_object(&self, req: S3Request<HeadObjectInput>) -> S3Result<S3Response<HeadObjectOutput>> {

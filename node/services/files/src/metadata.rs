@@ -82,7 +82,7 @@ impl FileRecord {
     /// The response headers that were stored with the file.
     pub fn stored_headers(&self) -> impl Iterator<Item = (HeaderName, HeaderValue)> {
         STORED_HEADERS.into_iter().filter_map(|(name, entry)| {
-            let value = HeaderValue::from_str(self.metadata.get(entry)?).ok()?;
+            let value = HeaderValue::from_bytes(self.metadata.get(entry)?.as_bytes()).ok()?;
             Some((name, value))
         })
     }

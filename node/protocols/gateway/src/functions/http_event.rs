@@ -136,7 +136,7 @@ fn set_header(response: &mut Response<Body>, name: &str, value: &Value) -> Resul
             Value::String(text) => text.clone(),
             other => other.to_string(),
         };
-        let value = HeaderValue::from_str(&text).map_err(|_| bad())?;
+        let value = HeaderValue::from_bytes(text.as_bytes()).map_err(|_| bad())?;
         response.headers_mut().append(&name, value);
     }
     Ok(())
@@ -176,6 +176,8 @@ mod tests {
         let made = response(whole.clone()).expect("a response");
         assert_eq!(made.headers().get_all("set-cookie").iter().count(), 2);
         assert!(!made.headers().contains_key("content-length"));
+        let named = response(json!({ "statusCode": 200, "headers": { "x-name": "报告" } })).expect("a response");
+        assert_eq!(named.headers()["x-name"].as_bytes(), "报告".as_bytes());
         assert_eq!(sent(whole).await, (201, Some("image/png".to_owned()), vec![0, 255]));
     }
 

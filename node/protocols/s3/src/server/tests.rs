@@ -127,7 +127,7 @@ fn signed(method: &str, path: &str, query: &str, headers: Headers<'_>) -> reques
     );
     let request =
         Request::builder().method(method).uri(format!("{path}?{query}")).header("authorization", authorization);
-    all.iter().fold(request, |request, (name, value)| request.header(*name, *value))
+    all.iter().fold(request, |request, (name, value)| request.header(*name, value.as_bytes()))
 }
 
 /// The endpoint over the files of one node.

@@ -131,7 +131,7 @@ async fn redirect_to_host(
     let query = sharing::hosted_query(service, scope, record).await.ok()??;
     let url = address::hosted(&origin, &scope.env, &record.file_path().ok()?);
     let options = options_of(parts.uri.query().unwrap_or_default());
-    let location = HeaderValue::try_from(format!("{url}{query}{options}")).ok()?;
+    let location = HeaderValue::from_bytes(format!("{url}{query}{options}").as_bytes()).ok()?;
     let mut response = status(StatusCode::FOUND);
     let headers = response.headers_mut();
     headers.insert(header::LOCATION, location);
@@ -196,7 +196,7 @@ async fn respond(
         }
     }
     let mut set = |name: HeaderName, value: &str| {
-        if let Ok(value) = HeaderValue::from_str(value) {
+        if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
             headers.insert(name, value);
         }
     };
@@ -377,7 +377,8 @@ async fn content(
     let mut response = Response::new(body);
     *response.status_mut() = code;
     let headers = response.headers_mut();
-    let media_type = HeaderValue::from_str(&media_type).unwrap_or(HeaderValue::from_static("application/octet-stream"));
+    let media_type =
+        HeaderValue::from_bytes(media_type.as_bytes()).unwrap_or(HeaderValue::from_static("application/octet-stream"));
     headers.insert(header::CONTENT_TYPE, media_type);
     headers.insert(header::CONTENT_LENGTH, HeaderValue::from(length));
     if code == StatusCode::PARTIAL_CONTENT

@@ -136,7 +136,7 @@ impl TransferState {
 fn metadata_of(json: Option<&str>, cache_control: Option<&str>) -> StorageResult<BTreeMap<String, String>> {
     let mut metadata = json.map(user_metadata).transpose()?.unwrap_or_default();
     if let Some(value) = cache_control {
-        if HeaderValue::from_str(value).is_err() {
+        if HeaderValue::from_bytes(value.as_bytes()).is_err() {
             return Err(StorageError::Invalid("`cacheControl` must be a number of seconds".to_owned()));
         }
         metadata.insert(CACHE_CONTROL.to_owned(), value.to_owned());

@@ -299,7 +299,7 @@ fn known_type(content_type: Option<&str>) -> Option<String> {
     let content_type = content_type?.trim();
     let kind = content_type.split(';').next().unwrap_or_default().trim();
     let unknown = kind.is_empty() || UNKNOWN_TYPES.iter().any(|unknown| kind.eq_ignore_ascii_case(unknown));
-    let sendable = HeaderValue::from_str(content_type).is_ok();
+    let sendable = HeaderValue::from_bytes(content_type.as_bytes()).is_ok();
     (sendable && !unknown).then(|| content_type.to_owned())
 }
 
