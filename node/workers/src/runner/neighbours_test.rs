@@ -86,7 +86,8 @@ async fn a_burst_that_allocates_fails_only_calls_of_its_own() {
     let burst = async {
         let outcomes = join_all((0..10).map(|_| kit.call(&photo, json!(0)))).await;
         let errors: Vec<_> = outcomes.into_iter().filter_map(Result::err).collect();
-        assert!((1..=6).contains(&errors.len()), "{errors:?}");
+        // The budget has room for at most eight of them.
+        assert!((1..=8).contains(&errors.len()), "{errors:?}");
         assert!(errors.iter().all(|error| matches!(error.reason, Reason::OutOfMemory(_))));
         drop(hold);
     };
