@@ -214,8 +214,8 @@ async fn copies_and_deletes() {
     assert_eq!(stage.get("to", None).await, Ok(b"content".to_vec()));
     let head =
         |key: &str| HeadObjectInput { bucket: ENV.to_owned(), key: key.to_owned(), ..HeadObjectInput::default() };
-    let (to, _) = stage.service.head(&default_context(), head("to")).await.expect("there");
-    assert_eq!(to.content_type.as_deref(), Some("a/b"));
+    let (to, headers) = stage.service.head(&default_context(), head("to")).await.expect("there");
+    assert_eq!(headers["content-type"], "a/b");
     assert_eq!(to.metadata.map(|metadata| metadata.len()), Some(1));
     assert!(stage.service.copy(&default_context(), copy_of("from")).await.is_err());
     stage.service.copy(&context_with(&[REPLACE]), copy_of("from")).await.expect("copied");

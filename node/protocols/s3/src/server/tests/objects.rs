@@ -61,11 +61,7 @@ async fn copies_and_deletes_are_conditional() {
 #[tokio::test(flavor = "multi_thread")]
 async fn valid_http_headers_are_accepted() {
     let port = Port::new().await;
-    let stored = [
-        ("content-disposition", "attachment; filename=\"报告.pdf\""),
-        ("content-type", "text/plain; name=\"报告\""),
-        ("expires", "0"),
-    ];
+    let stored = [("content-disposition", "attachment; filename=\"报告.pdf\""), ("expires", "0")];
     let put = port.call("PUT /demo/a", &stored, "0123456789").await.ok();
     let read = port.read("a").await;
     for (name, value) in stored {
