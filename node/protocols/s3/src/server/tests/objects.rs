@@ -67,6 +67,8 @@ async fn valid_http_headers_are_accepted() {
     for (name, value) in stored {
         assert_eq!(read.header(name), Some(value));
     }
+    let named = port.call("GET /demo/a?response-content-disposition=%E6%8A%A5%E5%91%8A", &[], "").await.ok();
+    assert_eq!(named.header("content-disposition"), Some("报告"));
     let etag = put.header("etag").expect("an etag");
     let list = format!("\"x\", {etag}");
     let cases: [(Headers<'_>, u16, &str); 4] = [
