@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use super::findings::{Findings, certain_end, main_event};
 use super::{Checker, Verdict};
-use crate::history::{Event, History, Kind, Operation, Value};
+use crate::history::{Event, History, Kind, Operation};
 
 /// The judge.
 #[derive(Debug, Clone, Copy, Default)]

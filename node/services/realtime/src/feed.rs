@@ -304,8 +304,9 @@ fn select(query: &Compiled, mut position: FeedPosition, read: Changes) -> Page {
             continue;
         }
         // If the filter fails on a document, an extra change is better than a missed one.
-        let mut images = [&change.after, &change.before].into_iter().flatten();
-        if filter.is_empty() || images.any(|image| query.matches(image).unwrap_or(true)) {
+        if filter.is_empty()
+            || change.after.iter().chain(&change.before).any(|image| query.matches(image).unwrap_or(true))
+        {
             changes.push((position, change));
         }
     }
