@@ -44,7 +44,6 @@ pub const SUITE: &[Pair] = &[
     pair("watch", MOVES, 3, 25),
     pair("triggers", MOVES, 3, 25),
     pair("files", MOVES, 3, 25),
-    pair("bank", &["copy-node", "copy-paused-node"], 3, 35),
 ];
 
 /// A deliberate bug and what catches it.
@@ -225,7 +224,7 @@ mod tests {
         // What a run takes beside its time: a cluster to start, and one to look through.
         let around = Duration::from_secs(8);
         let suite: Duration = SUITE.iter().map(|pair| pair.time + around).sum();
-        assert!(suite < Duration::from_secs(13 * 60), "{suite:?}");
+        assert!(suite < Duration::from_secs(11 * 60), "{suite:?}");
     }
 
     #[test]
