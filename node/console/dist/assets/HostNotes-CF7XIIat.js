@@ -1,1 +1,0 @@
-export{t as default}from"./HostNotes-Bz_2PQB1.js";
