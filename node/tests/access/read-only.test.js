@@ -46,7 +46,7 @@ test('it is listed as read-only', async () => {
 
 test('commands read and export with it, and change nothing', async () => {
   assert.deepEqual(JSON.parse(await read(site, 'db', 'find', 'orders')), ORDER);
-  await read(site, 'db', 'export', 'orders', path.join(scratch, 'orders.xlsx'));
+  await read(site, 'db', 'export', 'orders', '--file', path.join(scratch, 'orders.xlsx'));
   await read(site, 'storage', 'cp', ':note.txt', path.join(scratch, 'copy.txt'));
   assert.equal(fs.readFileSync(path.join(scratch, 'copy.txt'), 'utf8'), 'kept');
   await refuses(site, 'db', 'insert', 'orders', '{}');

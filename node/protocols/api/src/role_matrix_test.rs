@@ -94,7 +94,7 @@ fn every_role_may_do_what_the_table_says_where_it_holds() {
             }
         }
     }
-    assert_eq!(asked, 3 * 2 * 18 * 4);
+    assert_eq!(asked, 3 * 2 * 19 * 4);
     for action in Action::ALL {
         assert!(!permits(&[], action, Place::Anywhere), "nobody without a role");
     }

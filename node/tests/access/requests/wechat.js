@@ -11,8 +11,8 @@ const { APPID, APP_SECRET, OPENID, PUSH, SHOWS_SECRET: shows, callers, execute, 
 /** @typedef {import('../client').Reply} Reply */
 /** @typedef {import('../outcome').Request} Request */
 
-/** These methods have no error number for a key of another environment. */
-const OTHER_KEY = /the key is for environment `other`/;
+/** These methods have no error number for a key of another environment, or a read-only one. */
+const WRONG_KEY = /the key is for environment `other`|this key is read-only/;
 const APP_SECRET_OFF = /an AppSecret gives no access/;
 const CREDENTIALS = { grant_type: 'client_credential', appid: APPID, secret: APP_SECRET };
 
@@ -110,7 +110,7 @@ const requests = {
   "/wechat/api/{env}/{*path}, /tcb with the caller's token": {
     send: ({ token = '' }) => post(NOBODY, `/wechat/api/${ENV}/tcb/databasequery?access_token=${token}`, orders('doc("first").get()')),
     shows,
-    refusal: OTHER_KEY,
+    refusal: WRONG_KEY,
   },
 
   '/admin wx.openApi': { send: (caller) => callWechat(caller, 'wx.openApi', 'subscribeMessage.getTemplateList', ''), shows: /Order shipped/ },
@@ -127,7 +127,7 @@ const requests = {
   '/wechat/push/{env}, the check with a wrong token': { ...checkPushUrl('wrong'), control: '/wechat/push/{env}, the check of the URL' },
 };
 for (const [name, { members, ...more }] of Object.entries(methods)) {
-  requests[`/tcb ${name}`] = { send: (caller, prepared) => finished(() => callTcb(caller, name, members(prepared))), refusal: OTHER_KEY, ...more };
+  requests[`/tcb ${name}`] = { send: (caller, prepared) => finished(() => callTcb(caller, name, members(prepared))), refusal: WRONG_KEY, ...more };
 }
 
 module.exports = requests;

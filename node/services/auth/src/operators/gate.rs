@@ -142,9 +142,10 @@ impl Transact for Gate {
     }
 
     fn step(&self, call: TransactionCall) -> CallFuture {
+        // Even a read changes the transaction, so only a caller who could have begun it may take part.
         let action = match &call.step {
-            Step::Run(op) => Action::of_op(op),
-            Step::Commit | Step::Abort => Action::DataWrite,
+            Step::Run(op) if self.check(Action::DataWrite, &call.env).is_ok() => Action::of_op(op),
+            Step::Run(_) | Step::Commit | Step::Abort => Action::DataWrite,
         };
         if let Err(failure) = self.check(action, &call.env) {
             return self.refuse(action, call.env, &call.request_id, failure);
