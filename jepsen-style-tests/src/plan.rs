@@ -192,7 +192,7 @@ pub fn rotation<'n>(turn: u64, workloads: &'n [String], nemeses: &'n [String]) -
     let (second, third) = rest.split_at(rest.len().min(half.saturating_sub(1)));
     // Workloads begin far apart, and differently in both halves: so those of one round are under different faults, and a soak that
     // is too short for one workload to meet all of them has met them all the same.
-    let (at_first, at_second) = (round + 3 * place, round + 2 * place);
+    let (at_first, at_second) = (round + 2 * place, round + 3 * place);
     let is_third_due = at_first.is_multiple_of(half.max(1) as u64);
     let chosen = [in_turn(first, at_first), in_turn(second, at_second), third.first().filter(|_| is_third_due)];
     let chosen = chosen.into_iter().flatten();

@@ -299,7 +299,7 @@ mod tests {
     #[test]
     fn a_selected_suite_run_keeps_its_index() {
         assert_eq!(suite_runs(&[]).unwrap().len(), SUITE.len());
-        assert_eq!(suite_runs(&["files".to_owned()]).unwrap(), [(7, &SUITE[7]), (17, &SUITE[17])]);
+        assert_eq!(suite_runs(&["files".to_owned()]).unwrap(), [(8, &SUITE[8]), (18, &SUITE[18])]);
         assert!(suite_runs(&["file".to_owned()]).is_err());
     }
 
