@@ -64,13 +64,13 @@ impl Item {
 }
 
 /// How sending a request ended.
-pub(crate) enum Sent {
+pub(crate) enum Delivery {
     Answered(DocumentsResponse),
     NotSent(LinkError),
     Lost(LinkError),
 }
 
-impl Sent {
+impl Delivery {
     /// How the attempt ended for the next item. Call it once for each, in their order.
     pub(crate) fn next_attempt(&mut self) -> Attempt {
         match self {
@@ -99,12 +99,17 @@ pub(crate) fn request(envelope: &Request, op: Op, deadline: Instant) -> Document
 
 impl Client {
     /// Sends a request once. `is_in_flight` stays set if the future is dropped after the request may have left.
-    pub(crate) async fn send_once(&self, endpoint: usize, request: DocumentsRequest, is_in_flight: &mut bool) -> Sent {
+    pub(crate) async fn send_once(
+        &self,
+        endpoint: usize,
+        request: DocumentsRequest,
+        is_in_flight: &mut bool,
+    ) -> Delivery {
         let core = self.core();
         let _admitted = core.admit(request.encoded_len()).await;
         let link = match core.endpoints.get(endpoint).documents(core.credentials.as_ref()).await {
             Ok(link) => link,
-            Err(error) => return Sent::NotSent(error),
+            Err(error) => return Delivery::NotSent(error),
         };
         *is_in_flight = true;
         let answer = link.call(request).await;
@@ -116,9 +121,9 @@ impl Client {
                 }
                 // `next_attempt` takes them from the end.
                 response.results.reverse();
-                Sent::Answered(response)
+                Delivery::Answered(response)
             }
-            Err(error) => Sent::Lost(error),
+            Err(error) => Delivery::Lost(error),
         }
     }
 
@@ -224,7 +229,7 @@ struct Verdict {
 }
 
 /// Records in the items at the indexes `sent` how their attempt ended.
-fn record(items: &mut [Item], sent: &[usize], class: Class, mut answer: Sent) -> Verdict {
+fn record(items: &mut [Item], sent: &[usize], class: Class, mut answer: Delivery) -> Verdict {
     let mut verdict = Verdict::default();
     for index in sent {
         let item = &mut items[*index];
@@ -260,9 +265,9 @@ mod tests {
     use super::*;
     use crate::proto::{Done, Failure, Response, Retry};
 
-    fn answered(results: Vec<response::Result>) -> Sent {
+    fn answered(results: Vec<response::Result>) -> Delivery {
         let results = results.into_iter().rev().map(|result| Response { result: Some(result), ..Response::default() });
-        Sent::Answered(DocumentsResponse { results: results.collect(), ..DocumentsResponse::default() })
+        Delivery::Answered(DocumentsResponse { results: results.collect(), ..DocumentsResponse::default() })
     }
 
     fn failure(code: &str, retry: Retry) -> response::Result {

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use crate::client::{Client, Progress};
 use crate::collection::Collection;
-use crate::documents::{self, Sent, Work};
+use crate::documents::{self, Delivery, Work};
 use crate::error::{Error, ErrorKind, Result};
 use crate::find::unexpected;
 use crate::proto::request::Op;
@@ -160,7 +160,7 @@ impl OpenTransaction {
         state.status = Status::Open;
         let next = match sent {
             Ok(mut sent) => {
-                if let Sent::Answered(response) = &mut sent
+                if let Delivery::Answered(response) = &mut sent
                     && !response.transaction.is_empty()
                 {
                     state.held = Some((std::mem::take(&mut response.transaction), endpoint));
