@@ -268,7 +268,7 @@ impl Link {
         loop {
             match answers.message().await {
                 Ok(Some(response)) => match response.body {
-                    Some(ResponseBody::Welcome(_)) => *welcomed = true,
+                    Some(ResponseBody::Welcome(_)) if response.id == 0 => *welcomed = true,
                     Some(ResponseBody::Refused(refused)) if response.id == 0 => {
                         let detail = refused.detail;
                         tracing::warn!(peer = to, detail, "peer rejected the connection");

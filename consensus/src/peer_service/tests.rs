@@ -12,7 +12,7 @@ use super::*;
 use crate::grpc_network::{GrpcNetwork, plain_endpoints};
 use crate::log_engine::{LogEngine, LogOptions};
 use crate::options::HostOptions;
-use crate::peer_network::PeerResponse;
+use crate::peer_network::{Lane, PeerNetwork as _, PeerResponse};
 use crate::test_state_machine::TestStateMachine;
 use crate::types::{GroupId, NodeId, Peer as Member};
 use crate::wire::proto::peer_client::PeerClient;
@@ -132,5 +132,19 @@ async fn only_a_peer_of_ours_that_means_this_node_is_heard() {
     let said = converse(&url, hello(OURS, 9, 1, PROTOCOL), 2).await;
     assert!(matches!(said[..], [ResponseBody::Welcome(_), ResponseBody::Vote(_)]), "{said:?}");
     assert_eq!(handler.heard.load(Ordering::Relaxed), 1);
+    host.shutdown().await.unwrap();
+}
+
+/// Its answer has the same type as that of the greeting, which no caller waits for.
+#[tokio::test]
+async fn the_answer_to_a_probe_reaches_its_caller() {
+    let dir = tempfile::tempdir().unwrap();
+    let (host, _group) = leader(dir.path()).await;
+    let url = serve(Arc::new(Counted { door: host.peer_handler(), heard: AtomicUsize::new(0) })).await;
+    let network = GrpcNetwork::new(plain_endpoints());
+    let parties = Parties { cluster: ClusterId(OURS), from: 2, to: 1 };
+    let probe = PeerRequest(request(0, RequestBody::Probe(proto::Probe {})));
+    let answer = network.call(parties, url.trim_start_matches("http://"), Lane::Control, probe, PATIENCE).await;
+    assert!(matches!(answer.unwrap().0.body, Some(ResponseBody::Welcome(_))));
     host.shutdown().await.unwrap();
 }
