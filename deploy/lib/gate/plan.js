@@ -28,7 +28,7 @@ const BUDGET_SECONDS = { source: 120, rust: 360, chaos: 120, system: 780, consol
 const STEPS = {
   source: ['dependencies', 'formatting', 'lints', 'client-source', 'console-source', 'console-dist', 'reports', 'repo'],
   rust: ['warnings', 'doctests', 'rust'],
-  chaos: ['simulation', 'chaos', 'chaos-copies'],
+  chaos: ['simulation', 'chaos', 'chaos-copies', 'chaos-snapshots'],
   console: ['console-parts', 'console-pages'],
 };
 /** The step of any other item is its first word. */
