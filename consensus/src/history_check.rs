@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 
+use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
 
 use crate::chain::{self, RUNS_MAX};
@@ -17,7 +18,7 @@ use crate::determinism::next_number;
 use crate::host::HostInner;
 use crate::log_engine::GroupLog;
 use crate::mutant;
-use crate::types::{Entry, LogId, NodeId, Vote};
+use crate::types::{Entry, LogId, NodeId, TypeConfig, Vote};
 use crate::wire::proto::{Diverged, History, Lineage, Position};
 
 /// Runs that each append carries: those of this leader and of the one before. A follower that is further behind
@@ -33,6 +34,8 @@ pub(crate) struct HistoryCheck {
     is_enabled: Arc<AtomicBool>,
     /// The stamp and term of the leader whose log is known to have what this replica has committed.
     verified: Mutex<Option<(u64, u64)>>,
+    /// The leader and the last entry of the appends that continued this log. Raft may not have stored them yet.
+    continued: Mutex<Option<(Vote, LogId)>>,
     is_stray: AtomicBool,
     has_warned: AtomicBool,
     /// The members whose refusal this leader is dealing with.
@@ -47,6 +50,7 @@ impl HistoryCheck {
             stamp: next_number().unwrap_or_else(rand::random),
             is_enabled,
             verified: Mutex::new(None),
+            continued: Mutex::new(None),
             is_stray: is_stray.into(),
             has_warned: AtomicBool::new(false),
             repairing: Mutex::default(),
@@ -127,6 +131,25 @@ impl HistoryCheck {
             return Err(refusal(None));
         }
         Ok(())
+    }
+
+    /// The part of the leader's commit that is in this log once Raft has taken `append`, which it must be given next.
+    ///
+    /// Openraft remembers a commit even from an append that it rejects, and applies it to the entries of any later leader.
+    /// After a return to snapshots those are other entries, and it would skip them.
+    pub(crate) fn proven_commit(&self, append: &AppendEntriesRequest<TypeConfig>) -> Option<LogId> {
+        let mut continued = self.continued.lock();
+        let known = (*continued).filter(|(vote, _)| *vote == append.vote).map(|(_, last)| last);
+        let has = |previous: LogId| {
+            let chain = self.log.chain();
+            chain.recent(previous).is_some() || chain.committed().is_some_and(|own| previous.index <= own.index)
+        };
+        if append.prev_log_id > known && !append.prev_log_id.is_some_and(has) {
+            return append.leader_commit.min(known);
+        }
+        let last = append.entries.last().map(|entry| entry.log_id).or(append.prev_log_id).max(known);
+        *continued = last.map(|last| (append.vote, last));
+        append.leader_commit.min(last)
     }
 
     /// Whether Raft may consider a candidate whose log ends with `last_log`.

@@ -61,13 +61,13 @@ pub(crate) type Answer = Result<ResponseBody, Refusal>;
 async fn append_entries(group: &Group, mut append: proto::Append) -> Answer {
     let inner = group.inner();
     let (from_reserve, history) = (append.from_reserve, append.history.take());
-    let request = wire::append_from_wire(append)?;
-    if let Err(refusal) = inner.history.follow(history.as_ref(), request.prev_log_id, &request.entries) {
-        // A leader that has been deposed lacks committed entries too. Raft rejects it, and tells it so.
-        let is_deposed = takeover::current_vote(group) > request.vote;
-        if !is_deposed {
-            return Ok(ResponseBody::Diverged(refusal));
-        }
+    let mut request = wire::append_from_wire(append)?;
+    // A leader that has been deposed lacks committed entries too. Raft rejects it, and tells it so.
+    let is_deposed = takeover::current_vote(group) > request.vote;
+    if let Err(refusal) = inner.history.follow(history.as_ref(), request.prev_log_id, &request.entries)
+        && !is_deposed
+    {
+        return Ok(ResponseBody::Diverged(refusal));
     }
     inner.reads.set_leader_uses_reserve(from_reserve);
     // A heartbeat has no entries, and goes on to tell who leads.
@@ -77,6 +77,7 @@ async fn append_entries(group: &Group, mut append: proto::Append) -> Answer {
     if !request.entries.is_empty() && group.is_quarantined() {
         return Err(quarantined());
     }
+    request.leader_commit = if is_deposed { None } else { inner.history.proven_commit(&request) };
     let response = inner.raft.append_entries(request).await?;
     let mut reply = wire::append_reply_to_wire(&response);
     reply.admission = inner.room.admission() as u32;

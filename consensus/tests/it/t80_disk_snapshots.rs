@@ -333,6 +333,29 @@ async fn one_node_on_an_older_snapshot_catches_up() {
     assert!(world.kept(3).is_empty());
 }
 
+/// The nodes return one after another. The first hears how much the old leader has committed, but gets none of it.
+#[tokio::test(start_paused = true)]
+async fn a_commit_of_a_lost_history_is_not_applied_to_the_new_one() {
+    let mut world = World::new(1, true).await;
+    let (one, two) = (world.snapshot(1), world.snapshot(2));
+    world.lead(&ALL, 3).await;
+    world.sell(&ALL, "teas", 10).await;
+    world.restore(&[one]).await;
+    world.start(&[1]).await;
+    world.nodes[&1].host.set_disk_room(DiskRoom::Full);
+    until("node 1 has heard from the old leader", || {
+        world.nodes[&1].group.status().leadership.leader.is_some_and(|(leader, _)| leader == 3)
+    })
+    .await;
+    world.stop(&[3]).await;
+    world.restore(&[two]).await;
+    sleep(LONG).await;
+    world.nodes[&1].host.set_disk_room(DiskRoom::Enough);
+    world.start(&[2]).await;
+    world.write(&[1, 2], "cups=1").await;
+    world.first_read_equals(1, 2).await;
+}
+
 /// The leader vouches for an old position after elections, a purge and a restart, and so does a node that got its
 /// state as a snapshot.
 #[tokio::test(start_paused = true)]
