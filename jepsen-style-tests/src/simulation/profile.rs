@@ -186,7 +186,7 @@ impl Profile {
             ..log
         };
         let slowest = [200, 1_000, 4_000, 20_000][random.random_range(0..4)];
-        Self {
+        let mut profile = Self {
             voters,
             spares,
             clients: random.random_range(3..9),
@@ -205,7 +205,12 @@ impl Profile {
             transfer,
             apply,
             log,
+        };
+        // Some runs keep the pipelines busy, at several times the cost.
+        if random.random_bool(0.1) {
+            profile.burst_ms /= 8;
         }
+        profile
     }
 
     /// Whether disks may return to earlier states.

@@ -193,6 +193,10 @@ async fn replace(world: &World, leader: &Process, lost: NodeId) -> String {
 /// The members hold the latest state, and the database's own digest agrees that they are equal.
 fn compare(world: &World, leader: &Process) {
     let members = leader.group.status().members.peers;
+    // A removed member may not know it, and would keep the final reads waiting.
+    for node in world.machines().into_iter().filter(|node| !members.contains_key(node)) {
+        world.lose(node);
+    }
     let processes = members.keys().filter_map(|node| world.process(*node));
     let digests: Vec<_> = processes.map(|process| (process.node, process.state.database().digest().ok())).collect();
     world.judge(|judge| {
