@@ -28,11 +28,12 @@ const BUDGET_SECONDS = { source: 120, rust: 360, chaos: 120, system: 780, consol
 const STEPS = {
   source: ['dependencies', 'formatting', 'lints', 'client-source', 'console-source', 'console-dist', 'reports', 'repo'],
   rust: ['warnings', 'doctests', 'rust'],
-  chaos: ['simulation', 'chaos', 'chaos-copies', 'chaos-snapshots'],
+  chaos: ['simulation', 'chaos'],
   console: ['console-parts', 'console-pages'],
 };
 /** The step of any other item is its first word. */
 const STEP_OF_FOLDER = {
+  'chaos-': 'chaos',
   'client/editor/': 'tools',
   'clients/mini-program/compiler/': 'compiler',
   'deploy/benchmarks/report/': 'reports',
