@@ -7,6 +7,8 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use tokio::net::TcpListener;
 use tokio_stream::wrappers::TcpListenerStream;
+use tonic::service::Interceptor;
+use tonic::service::interceptor::InterceptedService;
 
 use super::*;
 use crate::grpc_network::{GrpcNetwork, plain_endpoints};
@@ -133,6 +135,40 @@ async fn only_a_peer_of_ours_that_means_this_node_is_heard() {
     assert!(matches!(said[..], [ResponseBody::Welcome(_), ResponseBody::Vote(_)]), "{said:?}");
     assert_eq!(handler.heard.load(Ordering::Relaxed), 1);
     host.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn an_open_stream_is_not_heard_once_its_permit_has_ended() {
+    let dir = tempfile::tempdir().unwrap();
+    let (host, _group) = leader(dir.path()).await;
+    let handler = Arc::new(Counted { door: host.peer_handler(), heard: AtomicUsize::new(0) });
+    let counted = handler.clone();
+    let permit = StreamPermit(Arc::new(move || counted.heard.load(Ordering::Relaxed) == 0));
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let service = InterceptedService::new(peer_service(handler.clone(), Handle::current()), Permitting(permit));
+    let server = tonic::transport::Server::builder().add_service(service);
+    tokio::spawn(server.serve_with_incoming(TcpListenerStream::new(listener)));
+
+    let bodies = [hello(OURS, 9, 1, PROTOCOL), RequestBody::Probe(proto::Probe {}), candidacy()];
+    let requests: Vec<_> = bodies.into_iter().zip(0..).map(|(body, id)| request(id, body)).collect();
+    let mut client = PeerClient::connect(url).await.unwrap();
+    let exchange = client.exchange(futures::stream::iter(requests).chain(futures::stream::pending()));
+    let answers = exchange.await.unwrap().into_inner();
+    let ended = answers.take_while(|answer| std::future::ready(answer.is_ok())).count();
+    tokio::time::timeout(PATIENCE, ended).await.expect("the end of the stream");
+    assert_eq!(handler.heard.load(Ordering::Relaxed), 1);
+    host.shutdown().await.unwrap();
+}
+
+#[derive(Clone)]
+struct Permitting(StreamPermit);
+
+impl Interceptor for Permitting {
+    fn call(&mut self, mut request: tonic::Request<()>) -> Result<tonic::Request<()>, Status> {
+        request.extensions_mut().insert(self.0.clone());
+        Ok(request)
+    }
 }
 
 /// Its answer has the same type as that of the greeting, which no caller waits for.

@@ -6,46 +6,22 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
 const { BINARY } = require('../lib/processes');
-const { scratch, start, succeed, write } = require('../lib/programs');
+const { scratch, start, succeed } = require('../lib/programs');
 const { retry, until } = require('../lib/wait');
 const { Site } = require('../lib/operator');
+const { assertRefused, pauseAndCopy, startElsewhere } = require('./copies');
 
-const PORT = 26300;
-const site = new Site(PORT, { public_url: 'https://api.example.test' });
+const site = new Site(26300, { public_url: 'https://api.example.test' });
 const notes = [];
-let nextPort = PORT + 40;
 
 const status = async () => JSON.parse(await site.cli('status', '--check', '-o', 'json'));
 const ready = ({ server, http }) => server.ready(`http://127.0.0.1:${http}`);
 const logs = ({ server }, pattern) => server.ready(() => pattern.test(server.log));
 const leaderOf = async (group) => site.nodes[(await retry(status)).groups[group].leader - 1];
 
-/** Starts `node`'s configuration on other ports, with the data directory `data`. */
-function startElsewhere(node, data, settings = {}) {
-  const [http, peer] = [nextPort++, nextPort++];
-  const own = { data_dir: data, http_address: `127.0.0.1:${http}`, peer_address: `127.0.0.1:${peer}`, s3_address: '', ...settings };
-  const kept = fs.readFileSync(node.config, 'utf8').split('\n').filter((line) => !(line.split(' ')[0] in own));
-  const config = write(`${http}.toml`, [...kept, ...Object.entries(own).map(([key, value]) => `${key} = ${JSON.stringify(value)}`)].join('\n'));
-  return { http, peer, data, config, server: start(BINARY, ['serve', '--config', config]) };
-}
-
-/** Pauses a node, and copies its data directory. */
-async function pauseAndCopy({ server, data }) {
-  server.child.kill('SIGSTOP');
-  await until(() => /^State:\tT/m.test(fs.readFileSync(`/proc/${server.child.pid}/status`, 'utf8')));
-  const copy = fs.mkdtempSync(path.join(scratch, 'copy-'));
-  await succeed('cp', ['-aT', data, copy]);
-  return copy;
-}
-
 function replace(node, successor) {
   site.nodes[site.nodes.indexOf(node)] = successor;
   site.variables.YUNBASE_TARGET = site.urls().join(',');
-}
-
-async function assertRefused({ server }, code, message) {
-  await until(() => server.child.exitCode !== null && message.test(server.log)).catch(() => assert.fail(server.log));
-  assert.equal(server.child.exitCode, code, server.log);
 }
 
 const insert = (node, _id) => site.attempt(['db', 'insert', 'notes', JSON.stringify({ _id })], { YUNBASE_TARGET: `http://127.0.0.1:${node.http}` });
@@ -145,7 +121,10 @@ test('a copy replaces a paused leader, which exits when it wakes, and returns on
 });
 
 test('a replaced process that keeps running is part of no majority, and takes its address back', async () => {
-  const original = await leaderOf(1);
+  const [original] = site.nodes;
+  await original.server.kill();
+  await site.restart(original, { YUNBASE_LOG_LEVEL: 'info,yunbase_consensus::grpc_network=debug' });
+  await assertWhole();
   const [survivor, third] = site.nodes.filter((node) => node !== original);
   const copy = startElsewhere(original, await pauseAndCopy(original));
   await ready(copy);
@@ -157,7 +136,9 @@ test('a replaced process that keeps running is part of no majority, and takes it
   survivor.server = start(BINARY, ['serve', '--config', survivor.config]);
   await logs(survivor, /\bstarted\b.*took_ms/);
   original.server.child.kill('SIGCONT');
-  for (const node of [original, survivor]) assert.equal((await insert(node, `doubtful-${node.http}`)).status, 8);
+  await logs(original, /peer connection closed.*node 1 has moved to another address/);
+  const writes = await Promise.all([original, survivor].map((node) => insert(node, `doubtful-${node.http}`)));
+  assert.deepEqual(writes.map((outcome) => outcome.status), [8, 8]);
   assert.equal(original.server.child.exitCode, null, original.server.log);
 
   fs.rmdirSync(obstacle);

@@ -17,7 +17,7 @@ use crate::standing::WasRemoved;
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// Peer addresses by node.
-type Members = BTreeMap<NodeId, String>;
+pub(super) type Members = BTreeMap<NodeId, String>;
 
 /// Another process answers as this node.
 #[derive(Debug, thiserror::Error)]
@@ -177,7 +177,7 @@ impl Addresses {
     }
 
     /// Returns the members that have not stored `entry`.
-    async fn claim_from(&self, members: &Members, entry: &Entry) -> Vec<NodeId> {
+    pub(super) async fn claim_from(&self, members: &Members, entry: &Entry) -> Vec<NodeId> {
         let requests: Vec<_> = members.iter().map(|(member, address)| self.accepts(*member, address, entry)).collect();
         let accepted = join_all(requests).await;
         members.keys().zip(accepted).filter(|(_, accepted)| !accepted).map(|(member, _)| *member).collect()
