@@ -196,6 +196,8 @@ describe('a cluster of three', () => {
 
     site.nodes = [node];
     site.variables.YUNBASE_TARGET = site.urls()[0];
+    // `serve` would act as that user, whose workers cannot reach the libraries of a development build.
+    if (isRoot) execFileSync('chown', ['-R', 'root:', node.data]);
     await site.restart(node);
     assert.deepEqual(await site.ids('orders'), ['first']);
     assert.deepEqual((await site.rows('key', 'list')).map((key) => key.secret_id), [site.secretId]);
