@@ -7,7 +7,7 @@ const http = require('node:http');
 const ORIGINS = ['admin', 'open'].flatMap((service) =>
   ['tencentyun', 'tencentcloudapi'].flatMap((domain) => ['http', 'https'].map((scheme) => `${scheme}://tcb-${service}.${domain}.com`)));
 /** Newer releases call models and services at `ENV.api.tcloudbasegateway.com`, whatever they are configured with. */
-const GATEWAY = /\.api(\.intl)?\.tcloudbasegateway\.com$/i;
+const GATEWAY = /\.api(\.intl|-vpc)?\.tcloudbasegateway\.com$/i;
 const HOSTS = /\.(tencentcloudapi|tencentyun|myqcloud|tcloudbase(app|gateway)?)\.com\.?$/i;
 /** The id of a function's key, as it stands in an `Authorization` header. */
 const OWN_KEY = /\bfn-[\w-]{40}/;
