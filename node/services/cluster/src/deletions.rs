@@ -26,6 +26,7 @@ use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_net::status::status_of;
 use yunbase_protocol::proto::deletions_server::{Deletions, DeletionsServer};
 use yunbase_protocol::proto::{self, DeletedEnvironment, DroppedCollection};
+use yunbase_wechat::GoingBack;
 
 const MESSAGE_BYTES_MAX: usize = 4 << 10;
 const PURGE_WAIT: Duration = Duration::from_secs(10);
@@ -62,6 +63,10 @@ impl DeletionService {
     /// The service as tonic mounts it.
     pub fn into_server(self) -> DeletionsServer<Self> {
         DeletionsServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX)
+    }
+
+    fn payments(&self, scope: &Scope) -> GoingBack {
+        GoingBack { store: self.documents.clone(), scope: scope.clone(), map: self.map.clone(), now_ms: now_ms() }
     }
 
     /// The dropped collections, newest first, each with its name in the dropped area.
@@ -157,10 +162,13 @@ impl Deletions for DeletionService {
             return Err(Status::invalid_argument(message));
         }
         Box::pin(self.follow_unlinks(env, &stored, &call.origin)).await?;
+        let payments = self.payments(&call.scope);
+        let returned = Box::pin(payments.before_naming(&stored, &to)).await.map_err(failed(&call.origin))?;
         let act = Act::new("collection.restore", &to);
         let undrop = Management::Undrop { stored, to }.into_op();
         let restored = self.documents.run(&call.scope, undrop).await;
         call.finish(act, restored).await?;
+        Box::pin(payments.accept_returned(&returned)).await.map_err(failed(&call.origin))?;
         Ok(Response::new(proto::RestoreCollectionResponse {}))
     }
 
@@ -172,6 +180,11 @@ impl Deletions for DeletionService {
         let method = "Deletions/PurgeCollection";
         let call = self.authenticator.begin(&request, method, Action::SchemaChange, env).await?;
         let (collection, former) = self.find_dropped(env, id, &call.origin).await?;
+        // A purge must work on a full disk, which refuses this update.
+        let payments = self.payments(&call.scope);
+        if let Err(failure) = Box::pin(payments.before_purge(&collection)).await {
+            tracing::warn!(env, ?failure, "could not record which payment notices wrote to a purged collection");
+        }
         let area = scope(&dropped_area(env), &call.origin);
         let purged = self.documents.run(&area, Op::DropCollection { collection }).await;
         call.finish(Act::new("collection.purge", former), purged).await?;

@@ -1,4 +1,4 @@
-//! The rule for payments and refunds when an app's data goes back: by an undo, a restore or a recovery.
+//! The rule for payments and refunds when an app's data goes back: by an undo, a restore, a recovery or an exchange of collections.
 //!
 //! Money does not go back, and neither do the records of this crate. So that the app neither loses nor repeats a payment:
 //!
@@ -14,6 +14,7 @@ pub(crate) mod check;
 mod deliveries;
 mod exclusion;
 mod level5;
+mod names;
 mod restore;
 pub(crate) mod states;
 mod undo;

@@ -14,6 +14,7 @@ use super::{Author, list};
 use crate::catalog::Collection;
 use crate::error::Result;
 use crate::kv::Direction;
+use crate::manage::{is_restore_area, owner_of};
 use crate::read::Snapshot;
 
 /// The feature level from which every node gives operations their causes, and answers the requests about them.
@@ -90,9 +91,13 @@ pub struct Effects {
     pub traces: Vec<Trace>,
 }
 
+/// If `env` is a dropped area, the causes are followed through its collections and those of its environment.
 pub(super) fn find(snapshot: &Snapshot<'_>, env: &str, causes: &[Cause]) -> Result<Effects> {
     let (mut histories, mut since_ms) = (Vec::new(), 0);
-    for collection in snapshot.catalog.collections(env).filter(|one| one.belongs_to_app()) {
+    let owner = owner_of(env).filter(|_| !is_restore_area(env));
+    let present = snapshot.catalog.collections(owner.unwrap_or(env)).filter(|one| one.belongs_to_app());
+    let dropped = snapshot.catalog.collections(env).filter(|_| owner.is_some());
+    for collection in present.chain(dropped) {
         let header = list::header(snapshot, collection.id)?;
         if header.first > 0 {
             since_ms = since_ms.max(header.since_ms);

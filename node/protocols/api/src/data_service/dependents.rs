@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, Found, Lookup, ReadLevel, Retry};
+use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
@@ -13,6 +14,7 @@ use yunbase_docdb_core::trigger::TriggerKind;
 use yunbase_functions::record::ChangeRecord;
 use yunbase_router::WithoutTriggers;
 use yunbase_server_proto::{CheckWriteResponse, TriggerRuns};
+use yunbase_wechat::GoingBack;
 
 use super::triggers::{self, Choice};
 use crate::forms;
@@ -104,11 +106,15 @@ impl Dependents {
     }
 
     /// Refuses a call for which [`needs_check`] holds, if it would run or stop a trigger unasked, or leave a form behind.
+    /// Before a rename, it holds the payment notices whose writes the app would lose.
     pub(super) async fn check(&self, execute: &dyn Execute, call: &Call) -> Result<(), Failure> {
         let running = match &call.op {
-            Op::RenameCollection { collection, .. } => {
+            Op::RenameCollection { collection, to } => {
                 self.check_no_trigger(call, collection).await?;
-                return self.check_no_form(call, collection).await;
+                self.check_no_form(call, collection).await?;
+                let (store, map) = (self.documents.clone(), self.map.clone());
+                let payments = GoingBack { store, scope: scope_of(call), map, now_ms: now_ms() };
+                return Box::pin(payments.before_naming(collection, to)).await.map(drop);
             }
             Op::DropCollection { collection } => return self.check_no_form(call, collection).await,
             Op::Update { .. } => self.trigger_runs(execute, call).await?,

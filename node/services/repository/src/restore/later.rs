@@ -24,6 +24,8 @@ struct Refund {
     out_trade_no: String,
     transaction_id: String,
     requested_at: DateTime,
+    /// By this time, the app has stored the refund, after its request or its last query.
+    stored_by_ms: Option<i64>,
     fen: Option<i64>,
 }
 
@@ -74,7 +76,8 @@ impl Restore {
         unaccepted.retain(|id| !paid.contains(id));
         let mut refunds = BTreeSet::new();
         self.visit_kept(REFUNDS, |one: Refund| {
-            if later.contains(&one.requested_at.timestamp_millis()) {
+            let requested_ms = one.requested_at.timestamp_millis();
+            if later.contains(&requested_ms) || (requested_ms <= at_ms && one.stored_by_ms > Some(at_ms)) {
                 refunds.insert(one.describe());
             }
         })
@@ -86,7 +89,7 @@ impl Restore {
         notes.extend(full_note("open_orders", text, open));
         let text = "these notices arrived after the moment, and were discarded or have not been accepted yet; repeat what you entered for them by hand";
         notes.extend(full_note("unaccepted_notices", text, unaccepted));
-        let text = "these refunds were requested after the moment, so the app may forget them; enter them again after the held notices are delivered, and until the app queries one, the same refund is refused under another number";
+        let text = "these refunds were requested or queried after the moment, so the app may forget them; enter them again after the held notices are delivered, and until the app queries one, the same refund is refused under another number";
         notes.extend(full_note("later_refunds", text, refunds));
         Ok(notes)
     }

@@ -16,7 +16,7 @@ use super::{CLOCK_MARGIN_MS, GoingBack, POSITION_PAUSE, Result};
 use crate::records::{ABANDONED_MS, NOTICES};
 
 /// The notices, or the records of calls, in one request.
-const PAGE: usize = 200;
+pub(super) const PAGE: usize = 200;
 /// Most notices in memory.
 const DELIVERIES_MAX: usize = 200_000;
 
@@ -37,6 +37,9 @@ struct Stored {
     undone_by: Vec<i64>,
     #[serde(default)]
     is_interrupted: bool,
+    swapped_at_ms: Option<i64>,
+    #[serde(default)]
+    written_under: Vec<String>,
 }
 
 impl Stored {
@@ -77,6 +80,10 @@ pub(super) struct Delivery {
     pub(super) is_interrupted: bool,
     /// The undos that have taken back its writes.
     pub(super) undone_by: Vec<u64>,
+    /// When another collection last took one of the names in `written_under`.
+    pub(super) swapped_at_ms: Option<i64>,
+    /// The names that collections with its writes have had and left.
+    pub(super) written_under: Vec<String>,
     pub(super) traced_from_ms: Option<i64>,
     /// What it wrote. `None` below the feature level that has causes.
     pub(super) trace: Option<Trace>,
@@ -128,6 +135,8 @@ impl From<Stored> for Delivery {
             is_held,
             is_interrupted: is_held && notice.is_interrupted,
             undone_by: notice.undone_by.into_iter().map(i64::cast_unsigned).collect(),
+            swapped_at_ms: notice.swapped_at_ms,
+            written_under: notice.written_under,
             traced_from_ms: notice.traced_from_ms,
             trace: None,
             is_known: false,

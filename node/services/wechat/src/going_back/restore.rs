@@ -46,8 +46,22 @@ impl GoingBack {
         // A restore cuts off the running calls, and `hold_concurrent` deals with their notices.
         for one in &mut deliveries {
             one.running.clear();
+            // The restore takes back the undo, but also the writes that the undo took back, so none of them returns.
+            let mut writes = one.trace.iter().flat_map(|trace| &trace.writes);
+            let is_later = one.received_at_ms > at_ms && writes.all(|write| write.at_ms > at_ms);
+            if is_later {
+                one.undone_by.clear();
+            }
         }
         let mut findings = Findings::default();
+        for one in &deliveries {
+            // The backup has another collection under this name than the one whose history is judged.
+            let was_swapped =
+                one.swapped_at_ms > Some(at_ms) && one.written_under.iter().any(|name| name == collection);
+            if was_swapped && one.received_at_ms <= at_ms {
+                findings.add(one, Verdict::Partly(Obstacle::Unknown));
+            }
+        }
         if deliveries.is_empty() {
             return Ok(findings);
         }
