@@ -150,6 +150,11 @@ impl Group {
         self.slot.inner.read().history.enable();
     }
 
+    /// Whether this replica has accepted a leader's message since it started. Until then, a follower names the leader from before.
+    pub fn has_followed(&self) -> bool {
+        self.inner().history.has_followed()
+    }
+
     /// What the disk of this replica has room for.
     pub fn disk_room(&self) -> DiskRoom {
         self.inner().room.get()

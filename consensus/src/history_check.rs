@@ -37,6 +37,7 @@ pub(crate) struct HistoryCheck {
     /// The leader and the last entry of the appends that continued this log. Raft may not have stored them yet.
     continued: Mutex<Option<(Vote, LogId)>>,
     is_stray: AtomicBool,
+    has_followed: AtomicBool,
     has_warned: AtomicBool,
     /// The members whose refusal this leader is dealing with.
     pub(crate) repairing: Mutex<BTreeSet<NodeId>>,
@@ -52,6 +53,7 @@ impl HistoryCheck {
             verified: Mutex::new(None),
             continued: Mutex::new(None),
             is_stray: is_stray.into(),
+            has_followed: AtomicBool::new(false),
             has_warned: AtomicBool::new(false),
             repairing: Mutex::default(),
         }
@@ -60,6 +62,11 @@ impl HistoryCheck {
     /// Whether a leader has found that this replica holds another history than its group.
     pub(crate) fn is_stray(&self) -> bool {
         self.is_stray.load(Ordering::Acquire)
+    }
+
+    /// Whether any leader's message has passed the check.
+    pub(crate) fn has_followed(&self) -> bool {
+        self.has_followed.load(Ordering::Relaxed)
     }
 
     /// Returns whether this is news.
@@ -108,6 +115,7 @@ impl HistoryCheck {
         entries: &[Entry],
     ) -> Result<(), Diverged> {
         if mutant::has("no-history-check") {
+            self.has_followed.store(true, Ordering::Relaxed);
             return Ok(());
         }
         let refusal = |committed| Diverged { replica: self.stamp, committed };
@@ -130,6 +138,7 @@ impl HistoryCheck {
         if previous.and_then(|log_id| chain.recent(log_id)).is_some_and(differs) || chain.conflict(entries).is_some() {
             return Err(refusal(None));
         }
+        self.has_followed.store(true, Ordering::Relaxed);
         Ok(())
     }
 

@@ -80,10 +80,12 @@ impl NodeHealth {
                 continue;
             }
             let group = self.router.group(id).ok_or_else(|| format!("group {id} has not been opened yet"))?;
-            if group.leader().is_none() {
+            let status = group.status();
+            let leader = yunbase_cluster::inspect::working_leader(&status);
+            if !leader.is_some_and(|leader| leader == self.node_id || group.group().has_followed()) {
                 return Err(format!("group {id} has no leader"));
             }
-            let members = group.status().members;
+            let members = status.members;
             if yunbase_cluster::votes::awaits_vote(&self.map, id, &members.voters, self.node_id) {
                 return Err(format!("group {id} is still being copied to this node"));
             }

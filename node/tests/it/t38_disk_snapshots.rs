@@ -81,7 +81,21 @@ fn t38_a_node_on_a_newer_snapshot_is_copied_and_rebuilt() {
     eventually("the majority serves", || hosts.operate(1, &FIND).status.success());
     sell(&hosts, "cup", 1);
 
+    // Two nodes disagree, and the third is down.
+    hosts.kill(1);
+    hosts.kill(2);
+    hosts.launch(1);
     hosts.launch(3);
+    for k in [1, 3] {
+        eventually("status names the node to start", || {
+            let status = hosts.operate(k, &["status"]);
+            let said = String::from_utf8_lossy(&status.stdout) + String::from_utf8_lossy(&status.stderr);
+            status.status.code() == Some(8) && said.contains("start node 2 and remove no node")
+        });
+        assert!(!hosts.is_ready(k));
+    }
+
+    hosts.launch(2);
     eventually("node 3 is rebuilt and answers", || {
         let is_rebuilt = hosts.log(3).matches("replica rebuilt").count() == 2;
         let found = hosts.operate(3, &FIND);

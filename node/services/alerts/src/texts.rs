@@ -59,7 +59,7 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
         ),
         Kind::NodeLost => (
             format!("Node {node} is unreachable"),
-            format!("Start it, repair the network, or run `yunbase cluster remove {node}`."),
+            format!("Start it or repair the network. Run `yunbase cluster remove {node}` only if it is lost for good and `yunbase status` shows all groups as available."),
         ),
         Kind::NodeUnfit => (format!("Node {node} is unfit ({subject})"), format!("The node reports that {detail}.")),
         Kind::ReplicaDiscarded => (
@@ -184,7 +184,7 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
 fn chinese_fault(name: &str) -> (&'static str, &'static str) {
     match Fault::parse(name) {
         Some(Fault::Disk) => ("的数据盘写入卡住", "请检查磁盘。"),
-        Some(Fault::Peers) => ("无法与多数节点或主节点通信", "请检查网络和节点间端口的防火墙。"),
+        Some(Fault::Peers) => ("无法与多数节点或主节点通信", "请启动所有节点，并检查网络和节点间端口的防火墙。"),
         Some(Fault::Clock) => ("的时钟与其他节点不一致", "请同步时钟，例如使用 NTP。"),
         Some(Fault::Runtime) => ("无法运行云函数", "请运行 `yunbase doctor` 查看原因。"),
         Some(Fault::Network) => ("与其他节点的连接中断或丢包", "请检查网络和节点间端口的防火墙。"),
@@ -200,7 +200,7 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
             format!("节点 {value} 无法连接某个复制组的多数成员，请求将失败。请启动以下节点或恢复其网络：{detail}。"),
         ),
         Kind::NodeLost => {
-            (format!("节点 {node} 失联"), format!("请启动该节点、修复网络，或运行 `yunbase cluster remove {node}`。"))
+            (format!("节点 {node} 失联"), format!("请启动该节点或修复网络。仅当它已无法恢复，且 `yunbase status` 显示所有复制组均可用时，才运行 `yunbase cluster remove {node}`。"))
         }
         Kind::NodeUnfit => {
             let (problem, remedy) = chinese_fault(subject);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_base::fitness::{Fault, Fitness, Verdicts};
+use yunbase_consensus::NodeId;
 use yunbase_net::peer_proto::{AttacksReport, ChunksReport, FunctionsReport, InspectResponse, Replica};
 use yunbase_protocol::level5;
 use yunbase_protocol::proto::{
@@ -19,6 +20,8 @@ use super::files_left::files_left;
 /// How long a status request waits for an election to end.
 const ELECTION_WAIT: Duration = Duration::from_secs(2);
 const ELECTION_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How long a follower's response confirms its leader. Many heartbeats, so that a busy machine does not count as an outage.
+const CONFIRMATION_LIFE: Duration = Duration::from_secs(5);
 
 /// Provides this node's own state.
 pub trait Inspect: Send + Sync + 'static {
@@ -28,6 +31,17 @@ pub trait Inspect: Send + Sync + 'static {
 
 /// Each node's report; `None` if it did not respond.
 pub type Statements = BTreeMap<u64, Option<InspectResponse>>;
+
+/// The leader that a replica knows, unless that is itself and no majority has confirmed it recently.
+///
+/// Raft keeps such a leader in office, even across a restart, although it can neither read nor write.
+pub fn working_leader(status: &yunbase_consensus::GroupStatus) -> Option<NodeId> {
+    let leader = status.leadership.leader.as_ref()?.0;
+    let silence = |voter: &NodeId| status.followers.get(voter)?.silent_for;
+    let confirms = |voter: &&NodeId| **voter == leader || silence(voter).is_some_and(|time| time < CONFIRMATION_LIFE);
+    let voters = &status.members.voters;
+    (leader != status.node || voters.iter().filter(confirms).count() * 2 > voters.len()).then_some(leader)
+}
 
 /// The most reliable report per group: the latest term wins, then a leader over a follower.
 pub fn best_views(statements: &Statements) -> BTreeMap<u32, &Replica> {
@@ -215,10 +229,11 @@ fn attacks_status(report: AttacksReport) -> AttacksStatus {
 fn group_status(map: &ClusterMap, id: u32, views: &BTreeMap<u64, &Replica>, reachable: &BTreeSet<u64>) -> GroupStatus {
     // Prefer the latest term, then a leader over a follower.
     let best = views.iter().max_by_key(|(node, view)| (view.term, view.leader == **node, view.committed));
-    let Some((_, best)) = best else {
+    let Some((reporter, best)) = best else {
         return GroupStatus { id, ..GroupStatus::default() };
     };
-    let leader = if reachable.contains(&best.leader) { best.leader } else { 0 };
+    // Only the leader knows whether a majority confirms it.
+    let leader = if *reporter == best.leader { best.leader } else { 0 };
     let committed = views.values().map(|view| view.committed).max().unwrap_or(0);
     let replica = |node: &u64, voter: bool| {
         let applied = views.get(node).map_or(0, |view| view.applied);
@@ -264,7 +279,14 @@ fn judge(nodes: &[NodeStatus], groups: &[GroupStatus], full_nodes: &[u64]) -> (H
         );
         (Unavailable, details)
     } else if leaderless > 0 {
-        (Electing, format!("{leaderless} of {} groups currently have no leader", groups.len()))
+        let mut details = format!("{leaderless} of {} groups have no leader that a majority confirms", groups.len());
+        if !down.is_empty() {
+            details = format!(
+                "{details}; if this lasts, start {} and remove no node, because the running nodes may have different histories, as after a return to disk snapshots",
+                named("node", &down)
+            );
+        }
+        (Electing, details)
     } else if !full.is_empty() {
         let details = format!(
             "the disk is full on {}, where new data is refused; delete files outside the data directory, delete and purge data, or enlarge the disk",
@@ -331,7 +353,7 @@ fn judge_chunks(nodes: &[NodeStatus]) -> Option<(Health, String)> {
 #[cfg(test)]
 mod tests {
     use yunbase_base::cluster::records::NodeRecord;
-    use yunbase_consensus::GroupId;
+    use yunbase_consensus::{FollowerStatus, GroupId, Leadership, Members, Peer, Role};
 
     use super::*;
 
@@ -407,6 +429,45 @@ mod tests {
         leaving.environments.insert("a".into(), GroupId(1));
         let sentence = assemble(&leaving, &all).sentence;
         assert!(sentence.ends_with("files may still need it"), "{sentence}");
+    }
+
+    #[test]
+    fn a_leader_needs_a_recent_response_from_a_majority() {
+        let leader_at = |node, silences: &[Option<u64>]| {
+            let follower = |seconds: &Option<u64>| FollowerStatus {
+                matched: None,
+                lag: 0,
+                silent_for: seconds.map(Duration::from_secs),
+            };
+            working_leader(&yunbase_consensus::GroupStatus {
+                group: GroupId(1),
+                node,
+                role: Role::Leader,
+                leadership: Leadership { leader: Some((1, Peer::default())), term: 3, here: node == 1 },
+                last_log: None,
+                committed: None,
+                applied: None,
+                flushed: None,
+                snapshot: None,
+                purged: None,
+                members: Members { voters: (1..=silences.len() as u64 + 1).collect(), ..Members::default() },
+                followers: (2..).zip(silences.iter().map(follower)).collect(),
+                failure: None,
+            })
+        };
+        assert_eq!(leader_at(1, &[]), Some(1));
+        assert_eq!(leader_at(1, &[None, Some(1)]), Some(1));
+        assert_eq!(leader_at(1, &[None, None]), None);
+        assert_eq!(leader_at(1, &[Some(60), Some(5)]), None);
+        assert_eq!(leader_at(1, &[Some(0), None, None, None]), None);
+        assert_eq!(leader_at(2, &[None, None]), Some(1));
+    }
+
+    #[test]
+    fn a_group_is_not_available_on_the_word_of_a_follower() {
+        let status = assemble(&map(), &BTreeMap::from([(1, Some(statement(3))), (2, None), (3, Some(statement(0)))]));
+        assert_eq!((status.healthy, status.groups[0].leader), (false, 0));
+        assert!(status.sentence.contains("start node 2 and remove no node"), "{}", status.sentence);
     }
 
     #[test]

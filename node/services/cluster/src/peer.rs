@@ -17,7 +17,7 @@ use yunbase_router::Router;
 
 use crate::digest::{DIGEST_TIMEOUT, DigestError, Digests, ReplicaState};
 use crate::fitness::Pulses;
-use crate::inspect::{Inspect, Statements};
+use crate::inspect::{Inspect, Statements, working_leader};
 
 /// A peer that does not report its status within this time counts as unreachable.
 const INSPECT_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -170,7 +170,7 @@ impl Inspect for PeerCalls {
             .map(|(status, level)| Replica {
                 group: status.group.0,
                 term: status.leadership.term,
-                leader: status.leadership.leader.as_ref().map_or(0, |(node, _)| *node),
+                leader: working_leader(&status).unwrap_or(0),
                 committed: status.committed.unwrap_or(0),
                 applied: status.applied.unwrap_or(0),
                 voters: status.members.voters.iter().copied().collect(),

@@ -162,7 +162,7 @@ impl Observed {
         }
         // A leader that cannot confirm reads although it has its majority is only overloaded.
         (group.reads_fail && group.leader != Some(self.own)).then(|| {
-            format!("it does not reach or keep up with a leader of group {id}; check the network if this lasts")
+            format!("it does not reach or keep up with a leader of group {id}; if this lasts, start all nodes and check the network")
         })
     }
 
