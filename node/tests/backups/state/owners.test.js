@@ -207,7 +207,8 @@ test('payments and their records stay with the user who ordered before an unlink
   const earlier = await order('earlier', 77);
   await unlink('olive');
   await assert.rejects(shop.signIn('o-olive'), /previous user's data is still being separated/);
-  await assert.rejects(cli('user', 'address', 'olive', '--remove', 'wechat'), /calls that began before the unlink/);
+  for (const user of ['olive', 'o-olive']) await assert.rejects(cli('user', 'address', user, '--remove', 'wechat'), /calls that began before the unlink/);
+  await assert.rejects(cli('user', 'address', 'nobody', '--remove', 'wechat'), /no user has the id/);
   await cli('user', 'address', 'olive', '--remove', 'wechat', '--leave-data');
   const later = await order('another', 5);
   await open('next');

@@ -96,9 +96,10 @@ impl UserAddresses for Rpc {
         let call = self.authenticator.begin(&request, method, Action::UserChange, &asked.env).await?;
         let scope = self.auth.scope_of(&call)?;
         let uid = match self.auth.resolve_user(&scope, &asked.user).await {
-            // An unlink outlasts its user.
+            // An unlink outlasts its user, and the openid that it holds names no user.
             Err(error) if error.reason == Reason::UserNotFound && asked.remove && asked.address == UNSETTLED => {
-                asked.user.clone()
+                let unlinker = self.auth.unlinker_known_as(&scope, &asked.user).await;
+                unlinker.and_then(|uid| uid.ok_or(error)).map_err(status_of)?
             }
             user => user.map_err(status_of)?.uid,
         };

@@ -146,6 +146,16 @@ impl Auth {
         Ok(())
     }
 
+    /// The user of the unsettled unlink that holds the openid or unionid `id`, or whose uid that is. She may have been deleted.
+    pub(crate) async fn unlinker_known_as(&self, scope: &Scope, id: &str) -> AuthResult<Option<String>> {
+        for field in ["uid", "former"] {
+            if let Some(unlink) = self.unlinks(scope, unsettled(doc! { field: id })).await?.pop() {
+                return Ok(Some(unlink.uid));
+            }
+        }
+        Ok(None)
+    }
+
     /// Settles the user's unlinks for an operator, or says what prevents that. `false` if all had settled.
     pub(crate) async fn settle_unlinks_by(&self, scope: &Scope, uid: &str, leaves_data: bool) -> AuthResult<bool> {
         let grounds = if leaves_data { Grounds::Waived } else { Grounds::Observed };
