@@ -75,9 +75,10 @@ impl HistoryService {
         &self,
         request: &Request<T>,
         method: &str,
+        action: Action,
         (env, collection): (&str, &str),
     ) -> Result<Call, Status> {
-        let call = self.authenticator.begin(request, method, Action::DataWrite, env);
+        let call = self.authenticator.begin(request, method, action, env);
         let call = call.await?;
         let may_read = call.admitted.access.check(Action::DataRead, Place::Environment(env));
         may_read.map_err(|failure| call.status(failure))?;
@@ -210,7 +211,7 @@ impl History for HistoryService {
     ) -> Result<Response<proto::ListOperationsResponse>, Status> {
         let asked = request.get_ref();
         let place = (&*asked.env, &*asked.collection);
-        let call = self.begin(&request, "History/ListOperations", place).await?;
+        let call = self.begin(&request, "History/ListOperations", Action::DataRead, place).await?;
         call.reply(self.operations(&call.scope, asked).await)
     }
 
@@ -220,14 +221,14 @@ impl History for HistoryService {
     ) -> Result<Response<proto::ListDocumentChangesResponse>, Status> {
         let asked = request.get_ref();
         let place = (&*asked.env, &*asked.collection);
-        let call = self.begin(&request, "History/ListDocumentChanges", place).await?;
+        let call = self.begin(&request, "History/ListDocumentChanges", Action::DataRead, place).await?;
         call.reply(self.changes(&call.scope, asked).await)
     }
 
     async fn undo(&self, request: Request<proto::UndoRequest>) -> Result<Response<proto::UndoResponse>, Status> {
         let asked = request.get_ref();
         let place = (&*asked.env, &*asked.collection);
-        let call = self.begin(&request, "History/Undo", place).await?;
+        let call = self.begin(&request, "History/Undo", Action::DataWrite, place).await?;
         let outcome = undo::run(self, &call, asked).await;
         let act = (!asked.dry_run).then(|| {
             let detail = undo::audit_detail(asked, outcome.as_ref().ok());
