@@ -5,6 +5,7 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
+const { rclone } = require('../lib/clients');
 const { Site } = require('../lib/operator');
 const { scratch, write } = require('../lib/programs');
 
@@ -49,6 +50,7 @@ test('commands read and export with it, and change nothing', async () => {
   await read(site, 'db', 'export', 'orders', '--file', path.join(scratch, 'orders.xlsx'));
   await read(site, 'storage', 'cp', ':note.txt', path.join(scratch, 'copy.txt'));
   assert.equal(fs.readFileSync(path.join(scratch, 'copy.txt'), 'utf8'), 'kept');
+  assert.match(await read(site, 'db', 'history', 'orders', 'first'), /price/);
   await refuses(site, 'db', 'insert', 'orders', '{}');
   await refuses(site, 'db', 'run', 'db.collection("orders").add({ data: {} })');
   await refuses(site, 'storage', 'rm', ':note.txt');
@@ -72,6 +74,24 @@ test('it sees functions without their variables', async () => {
     assert.match(shown, /"pay"/);
     assert.doesNotMatch(shown, /confidential/);
   }
+});
+
+test('it cannot read a package that waits for its deploy', async () => {
+  const staged = '.yunbase/packages/pay/code.tar';
+  const refusal = /hold the code of functions/;
+  const token = `${key.secret_id}.${key.secret_key}`;
+  await site.cli('storage', 'cp', write('code.tar', 'proprietary'), `:${staged}`);
+  assert.equal(String(await site.download(staged)), 'proprietary');
+
+  await site.refuses(['storage', 'cp', `:${staged}`, path.join(scratch, 'stolen.tar')], 3, refusal, asReader());
+  assert.match(await post('/yunbase.v1.Storage/Link', token, { env: site.env, path: staged }), refusal);
+  assert.match(await post(`/v1/storages/object/sign/${site.env}/${staged}?env=${site.env}`, token, { expiresIn: 60 }), refusal);
+  const download = await fetch(`${site.url}/v1/storages/object/${site.env}/${staged}?env=${site.env}`, { headers: { authorization: `Bearer ${token}` } });
+  assert.match(await download.text(), refusal);
+
+  const overS3 = (name) => rclone({ secretId: key.secret_id, secretKey: key.secret_key }, `http://127.0.0.1:${site.nodes[0].s3}`, 'cat', `yb:${site.env}/${name}`);
+  assert.equal((await overS3('note.txt')).stdout, 'kept');
+  assert.doesNotMatch((await overS3(staged)).stdout, /proprietary/);
 });
 
 test('it is still read-only after a restore into another cluster', async () => {

@@ -76,17 +76,34 @@ impl StorageService {
 
     /// Authorizes `action` in `env`.
     async fn admit<T>(&self, request: &Request<T>, method: &str, action: Action, env: &str) -> Result<Scope, Status> {
+        Ok(self.admit_reader(request, method, action, env).await?.0)
+    }
+
+    /// Like [`Self::admit`], for a method that opens a file.
+    async fn admit_reader<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        action: Action,
+        env: &str,
+    ) -> Result<(Scope, Reader<'static>), Status> {
         let method = format!("/yunbase.v1.Storage/{method}");
         let refused = |failure: Failure, request_id: &str| status_of(failure.into(), request_id);
         let authorized = self.authenticator.authorize_in(request, &method, action, env, refused);
-        let (_, Origin { request_id, .. }) = authorized.await.map_err(with_retry_advice)?;
-        Ok(Scope { env: env.to_owned(), request_id })
+        let (admitted, Origin { request_id, .. }) = authorized.await.map_err(with_retry_advice)?;
+        Ok((Scope { env: env.to_owned(), request_id }, Reader::of_key(admitted.access.is_read_only())))
     }
 
     /// The file at `path`, of this version where one is named.
-    async fn find(&self, scope: &Scope, path: &str, version: &str) -> Result<FileRecord, StorageError> {
+    async fn find(
+        &self,
+        reader: Reader<'_>,
+        scope: &Scope,
+        path: &str,
+        version: &str,
+    ) -> Result<FileRecord, StorageError> {
         let path = FilePath::parse(path)?;
-        let record = Reader::Administrator.open(&self.files, scope, &path).await?;
+        let record = reader.open(&self.files, scope, &path).await?;
         if !version.is_empty() && record.version != version {
             return Err(StorageError::ConditionFailed(path.to_string()));
         }
@@ -295,13 +312,13 @@ impl Storage for StorageService {
         request: Request<proto::CopyFileRequest>,
     ) -> Result<Response<proto::CopyFileResponse>, Status> {
         let env = &request.get_ref().env;
-        let scope = self.admit(&request, "Copy", Action::DataWrite, env).await?;
+        let (scope, reader) = self.admit_reader(&request, "Copy", Action::DataWrite, env).await?;
         let args = request.into_inner();
         let copied = async {
             let to = wire::new_file(args.to, self.files.limits().file_bytes_max)?;
             let is_any = args.from_version.is_empty() && to.condition == Condition::None;
             for _ in 0..ATTEMPTS_MAX {
-                let from = self.find(&scope, &args.from, &args.from_version).await?;
+                let from = self.find(reader, &scope, &args.from, &args.from_version).await?;
                 let mut new = to.clone();
                 from.pass_on(&mut new.metadata);
                 if args.keep_properties {
@@ -330,12 +347,12 @@ impl Storage for StorageService {
         request: Request<proto::LinkFileRequest>,
     ) -> Result<Response<proto::LinkFileResponse>, Status> {
         let env = &request.get_ref().env;
-        let scope = self.admit(&request, "Link", Action::DataRead, env).await?;
+        let (scope, reader) = self.admit_reader(&request, "Link", Action::DataRead, env).await?;
         let public_url = request.extensions().get::<PublicUrl>();
         let public_url = public_url.and_then(|PublicUrl(url)| url.parse().ok());
         let args = request.into_inner();
         let linked = async {
-            let record = self.find(&scope, &args.path, "").await?;
+            let record = self.find(reader, &scope, &args.path, "").await?;
             let path = record.file_path()?;
             let limits = self.files.limits();
             let life = match args.life_s {
@@ -460,11 +477,11 @@ impl Storage for StorageService {
 
     async fn get(&self, request: Request<proto::GetFileRequest>) -> Result<Response<Self::GetStream>, Status> {
         let args = request.get_ref();
-        let scope = self.admit(&request, "Get", Action::DataRead, &args.env).await?;
+        let (scope, reader) = self.admit_reader(&request, "Get", Action::DataRead, &args.env).await?;
         let opened = async {
             let too_many = "too many concurrent downloads on this node; retry later";
             let permit = try_permit(&self.downloads, too_many)?;
-            let record = self.find(&scope, &args.path, &args.version).await?;
+            let record = self.find(reader, &scope, &args.path, &args.version).await?;
             let range = wire::range(&record, args.from, args.until)?;
             let body = self.files.open(&record, range);
             Ok::<_, StorageError>((permit, body, record))
@@ -486,9 +503,9 @@ impl Storage for StorageService {
         request: Request<proto::DescribeFileRequest>,
     ) -> Result<Response<proto::DescribeFileResponse>, Status> {
         let args = request.get_ref();
-        let scope = self.admit(&request, "Describe", Action::DataRead, &args.env).await?;
+        let (scope, reader) = self.admit_reader(&request, "Describe", Action::DataRead, &args.env).await?;
         let described = async {
-            let record = self.find(&scope, &args.path, "").await?;
+            let record = self.find(reader, &scope, &args.path, "").await?;
             let detail = self.files.describe(&scope, &record).await?;
             Ok::<_, StorageError>((record, detail))
         };

@@ -33,8 +33,8 @@ use yunbase_files::files::{ATTEMPTS_MAX, busy};
 use yunbase_files::lasting::LastingLinks;
 use yunbase_files::links::{TicketCondition, UploadTicket};
 use yunbase_files::{
-    Condition, FileId, FilePath, FileRecord, FileService, NewFile, StorageError, StorageResult, address, issuers,
-    sharing,
+    Condition, FileId, FilePath, FileRecord, FileService, NewFile, Reader, StorageError, StorageResult, address,
+    issuers, sharing,
 };
 use yunbase_net::head;
 use yunbase_rules::Action;
@@ -284,8 +284,11 @@ impl<'a> FileCalls<'a> {
 
     /// The file at `path`, if the caller may read it.
     async fn readable(&self, path: &FilePath) -> StorageResult<FileRecord> {
-        let (scope, caller) = (&self.scope, self.caller);
-        self.door.allowed(scope, caller, Action::Read, path).await
+        let reader = match self.access.is_read_only() {
+            true => Reader::ReadOnlyKey,
+            false => Reader::of(&self.door.access, self.caller),
+        };
+        reader.open(&self.door.files, &self.scope, path).await
     }
 
     /// Deletes the file of an id.

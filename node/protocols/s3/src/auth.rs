@@ -34,6 +34,8 @@ pub(super) struct RequestContext {
     pub(super) env: Option<String>,
     /// The id of the key; `None` for a temporary key, which cannot be revoked.
     pub(super) revocable_key: Option<String>,
+    /// Whether the key can only read.
+    pub(super) is_read_only: bool,
     /// Included in logs and in every error.
     pub(super) request_id: String,
     /// The request headers, with the options from the query string or the form.
@@ -146,6 +148,7 @@ impl Keyring {
         let context = RequestContext {
             env: key.env,
             revocable_key: (!FunctionKeys::is_id(&key.id)).then_some(key.id),
+            is_read_only: key.is_read_only,
             request_id: claim.request_id.clone(),
             headers: Arc::default(),
         };

@@ -104,6 +104,7 @@ mod tests {
         let context = RequestContext {
             env: env.map(str::to_owned),
             revocable_key: None,
+            is_read_only: false,
             request_id: "r".to_owned(),
             headers: Default::default(),
         };

@@ -67,7 +67,7 @@ impl S3Service {
         error::check_version(version)?;
         let path = error::existing_path(key)?;
         let scope = context.scope(bucket);
-        match Reader::Administrator.open(&self.files, &scope, &path).await {
+        match Reader::of_key(context.is_read_only).open(&self.files, &scope, &path).await {
             Err(StorageError::NotFound(_)) => Err(error::no_such_key()),
             found => found.map_err(error::to_s3_error),
         }

@@ -13,15 +13,17 @@ use crate::error::{StorageError, StorageResult};
 use crate::files::Files;
 use crate::lasting::VerifiedLink;
 use crate::path::FilePath;
-use crate::record::FileRecord;
+use crate::record::{FileRecord, STAGED_PACKAGES};
 
 const NEEDS_SIGNATURE: &str = "the file requires a signed URL; call getTempFileURL to get one";
 
 /// Who asks for a file.
 #[derive(Clone, Copy)]
 pub enum Reader<'a> {
-    /// A secret key, an operator who may read data, or the node itself.
+    /// A secret key with full rights, an operator who may read data, or the node itself.
     Administrator,
+    /// A read-only key, which reads every file of the app but not the code of functions.
+    ReadOnlyKey,
     /// An end user with a valid session, whose access token or view token came with the request.
     User(&'a StorageAccess, &'a EndUser),
     /// The holder of an unexpired URL for this path.
@@ -38,7 +40,12 @@ pub enum Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// The reader that an authenticated caller is.
+    /// The reader that a secret key or an operator is.
+    pub fn of_key(is_read_only: bool) -> Self {
+        if is_read_only { Self::ReadOnlyKey } else { Self::Administrator }
+    }
+
+    /// The reader that an authenticated caller is, unless it holds a read-only key.
     pub fn of(access: &'a StorageAccess, caller: &'a Caller) -> Self {
         match caller {
             Caller::User(user) => Self::User(access, user),
@@ -49,6 +56,11 @@ impl<'a> Reader<'a> {
     /// The file at `path`, if this reader may read it.
     pub async fn open(self, files: &Files, scope: &Scope, path: &FilePath) -> StorageResult<FileRecord> {
         // Before the lookup, so that a stranger does not learn which files exist.
+        if path.as_str().starts_with(STAGED_PACKAGES) && !matches!(self, Self::Administrator | Self::SignedUrl) {
+            return Err(denied(&format!(
+                "files under `{STAGED_PACKAGES}` hold the code of functions; skip them, or use a key with full rights"
+            )));
+        }
         if let Self::Anyone(access) = self
             && !access.is_public(scope).await?
         {
@@ -71,7 +83,7 @@ impl<'a> Reader<'a> {
         let record = record.ok_or_else(missing)?;
         self.check_private(&record)?;
         match self {
-            Self::Administrator | Self::SignedUrl | Self::Anyone(_) => {}
+            Self::Administrator | Self::ReadOnlyKey | Self::SignedUrl | Self::Anyone(_) => {}
             Self::User(access, user) => {
                 let judged = access.check_user(scope, user, Action::Read, path, Some(&record));
                 judged.await?;
@@ -98,7 +110,7 @@ impl<'a> Reader<'a> {
             return Ok(());
         }
         match self {
-            Self::Administrator | Self::SignedUrl => Ok(()),
+            Self::Administrator | Self::ReadOnlyKey | Self::SignedUrl => Ok(()),
             Self::User(_, user) if record.owner.as_ref() == Some(&user.openid) => Ok(()),
             Self::User(..) => Err(denied("the file is private; create a signed URL for it with a secret key")),
             Self::LastingLink(..) | Self::Anyone(_) => Err(denied(NEEDS_SIGNATURE)),
@@ -110,7 +122,9 @@ impl<'a> Reader<'a> {
     pub(crate) fn allows_shared_caches(self) -> bool {
         match self {
             Self::LastingLink(..) | Self::Anyone(_) => true,
-            Self::Administrator | Self::User(..) | Self::SignedUrl | Self::FormEditor { .. } => false,
+            Self::Administrator | Self::ReadOnlyKey | Self::User(..) | Self::SignedUrl | Self::FormEditor { .. } => {
+                false
+            }
         }
     }
 }

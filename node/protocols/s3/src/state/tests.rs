@@ -45,6 +45,7 @@ fn context_with(headers: &[(&str, &str)]) -> RequestContext {
     RequestContext {
         env: None,
         revocable_key: None,
+        is_read_only: false,
         request_id: "r".to_owned(),
         headers: Arc::new(header_map(headers)),
     }

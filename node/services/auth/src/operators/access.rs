@@ -81,6 +81,11 @@ impl Access {
         self.check(action, place).is_ok()
     }
 
+    /// Whether it is a read-only key.
+    pub fn is_read_only(&self) -> bool {
+        matches!(self, Self::Key { is_read_only: true, .. })
+    }
+
     /// The operator, if it is one.
     pub fn operator(&self) -> Option<&Arc<Operator>> {
         match self {
