@@ -40,7 +40,10 @@ pub(super) fn start_host(
     log: LogEngine,
 ) -> anyhow::Result<Host> {
     let addresses = addresses.clone();
-    let network = GrpcNetwork::new(Arc::new(move |node, address: &str| addresses.endpoint(node, Some(address))));
+    let network = GrpcNetwork::new(Arc::new(move |node, address: &str| match addresses.is_raft_muted() {
+        true => Err("this node's address is not confirmed yet".to_owned()),
+        false => addresses.endpoint(node, Some(address)),
+    }));
     let cluster_id: ClusterId = identity.cluster_id.parse().context("failed to read the cluster id")?;
     let raft = RaftOptions {
         heartbeat: config.raft_heartbeat,

@@ -54,9 +54,11 @@ impl Groups {
             misplaced: BTreeMap::new(),
             closed: BTreeMap::new(),
         };
-        let cluster = open_database(data, 0, &groups.shared).await?;
-        if node.members.is_empty() {
-            refresh::refresh(&cluster, &node.map).await;
+        // Data of release 0.6.0 has its addresses only in group 0, and after a crash only in its log.
+        if node.members.is_empty() && data.state(0).exists() {
+            node.addresses.set_raft_muted(true);
+            let cluster = groups.open_one(GroupId(0)).await?;
+            refresh::refresh(cluster.database(), &node.map).await;
         }
         match Box::pin(node.members.confirm()).await {
             Ok(()) => {}
@@ -67,6 +69,7 @@ impl Groups {
             }
             Err(StartRefused::Io(error)) => return Err(error).context("failed to store the members' addresses"),
         }
+        node.addresses.set_raft_muted(false);
         let marker = data.path().join("founded");
         let is_founding =
             config.bootstrap && identity.node_id == 1 && durable_file::read::<bool>(&marker, "marker", 1)?.is_none();
@@ -74,9 +77,9 @@ impl Groups {
         ids.extend(node.log.groups().into_iter().map(|group| group.0));
         ids.extend(0..if is_founding { identity.groups } else { 1 });
         for id in ids {
-            let group = match id {
-                0 => groups.start(GroupId(0), cluster.clone()).await?,
-                _ => groups.open_one(GroupId(id)).await?,
+            let group = match node.router.group(GroupId(id)) {
+                Some(group) => group,
+                None => groups.open_one(GroupId(id)).await?,
             };
             if id == 0 {
                 let (database, map) = (group.database().clone(), node.map.clone());
@@ -96,12 +99,8 @@ impl Groups {
     }
 
     async fn open_one(&self, id: GroupId) -> anyhow::Result<Arc<GroupRuntime>> {
-        let database = open_database(&self.node.data, id.0, &self.shared).await?;
-        self.start(id, database).await
-    }
-
-    async fn start(&self, id: GroupId, database: Arc<Database>) -> anyhow::Result<Arc<GroupRuntime>> {
-        let Replication { config, host, router, scan_threads, .. } = &self.node;
+        let Replication { config, data, host, router, scan_threads, .. } = &self.node;
+        let database = open_database(data, id.0, &self.shared).await?;
         let state = Arc::new(DatabaseState::new(database.clone()));
         let applied = state.watch_applied();
         let group = host.open_group(id, state).await.with_context(|| format!("failed to open group {id}"))?;

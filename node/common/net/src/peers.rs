@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use tonic::Status;
@@ -78,12 +78,20 @@ pub struct PeerAddresses {
     map: SharedMap,
     moved: Arc<Mutex<HashMap<NodeId, String>>>,
     generation: Arc<AtomicU64>,
+    is_raft_muted: Arc<AtomicBool>,
 }
 
 impl PeerAddresses {
     /// Addresses of the nodes in `map`.
     pub fn new(certificates: NodeCertificates, cluster_id: String, map: SharedMap) -> Self {
-        Self { certificates, cluster_id, map, moved: Arc::default(), generation: Arc::default() }
+        Self {
+            certificates,
+            cluster_id,
+            map,
+            moved: Arc::default(),
+            generation: Arc::default(),
+            is_raft_muted: Arc::default(),
+        }
     }
 
     /// Reaches `node` at `address`, whatever the map says.
@@ -94,6 +102,16 @@ impl PeerAddresses {
     /// States the generation of this node's own address on later connections.
     pub fn set_generation(&self, generation: u64) {
         self.generation.store(generation, Ordering::Release);
+    }
+
+    /// While this is set, Raft must neither dial nor hear other nodes.
+    pub fn set_raft_muted(&self, is_muted: bool) {
+        self.is_raft_muted.store(is_muted, Ordering::Release);
+    }
+
+    /// See [`Self::set_raft_muted`].
+    pub fn is_raft_muted(&self) -> bool {
+        self.is_raft_muted.load(Ordering::Acquire)
     }
 
     /// The endpoint of a node.

@@ -28,7 +28,10 @@ impl Interceptor for Fence {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
         let (node, addresses) = (caller(&request)?, self.0.clone());
         let generation = generation_of(request.metadata());
-        let is_valid = move || generation >= addresses.book.lock().generation(node);
+        if addresses.peers.is_raft_muted() {
+            return Err(Status::unavailable("this node's address is not confirmed yet"));
+        }
+        let is_valid = move || !addresses.peers.is_raft_muted() && generation >= addresses.book.lock().generation(node);
         if !is_valid() {
             return Err(Status::failed_precondition(format!("node {node} has moved to another address")));
         }
