@@ -17,7 +17,14 @@ const NAIVE = `${PRELUDE}exports.main = async ({ outTradeNo, totalFee }) => {
   return { errcode: 0 };
 };`;
 
-const { site, cloudPay, order, refund, sent, notify, notices, delivered, deliverUndone, wallet, backUp, restore } = moneyShop(26800, { naive: { source: NAIVE } }, ['callers.naive=@wechat']);
+/** Writes nothing but the wallet. */
+const TOP_UP = `${PRELUDE}exports.main = async ({ totalFee }) => {
+  await db.collection('wallets').doc('ann').update({ data: { fen: db.command.inc(totalFee) } });
+  return { errcode: 0 };
+};`;
+
+const { site, cloudPay, order, refund, sent, notify, notices, delivered, deliverUndone, wallet, backUp, restore }
+  = moneyShop(26800, { naive: { source: NAIVE }, topup: { source: TOP_UP } }, ['callers.naive=@wechat', 'callers.topup=@wechat']);
 const outsideCalls = async (env) => (await site.rows('policy', 'show', '--env', env)).find(({ setting }) => setting === 'outside_calls').value;
 
 test('the restore of one collection is refused if a callback has written to it and to another', async () => {
@@ -45,9 +52,12 @@ test('the restore of one collection is refused if a callback has written to it a
 test('a refund that a restore makes the app forget is named, and is not paid twice', async () => {
   const at = await backUp();
   assert.equal((await refund('refund-1')).resultCode, 'SUCCESS');
-  assert.match(await restore(at), /refunds were requested after the moment.*: refund-1 \(credit: ¥20\.00\)\n/);
+  assert.match(await restore(at), /refunds were requested or queried after the moment.*: refund-1 \(credit: ¥20\.00\)\n/);
   assert.match((await refund('refund-2')).errCodeDes, /`refund-1` of 2000 fen .* was made.* restore/);
   assert.equal(sent(), 1);
+  const forgotten = await backUp();
+  await cloudPay('queryRefund', { outRefundNo: 'refund-1' });
+  assert.match(await restore(forgotten), /refunds were requested or queried after the moment.*: refund-1 /);
   await cloudPay('queryRefund', { outRefundNo: 'refund-1' });
   assert.equal((await refund('refund-2')).resultCode, 'SUCCESS');
 });
@@ -170,6 +180,84 @@ test('a callback without a guard credits each payment once, whichever moment is 
   assert.match(rows[0].last_error, /may have written already.*enter a missing order as paid, and --discard/);
   for (const { id } of rows) await site.cli('wechat', 'notices', '--discard', id);
   assert.deepEqual([await notices(), await wallet()], [[], fen + 2 * FEN]);
+});
+
+const collection = (...words) => site.cli('db', 'collection', ...words);
+const dropWallets = () => collection('drop', 'wallets', '--yes');
+const topUp = async (number) => notify(await order(number, 'topup')).then(delivered);
+
+/** Restores the wallets, and returns the id of the collection that this replaces. */
+async function replaceWallets(at) {
+  await restore(at, '--collection', 'wallets');
+  return (await site.rows('db', 'collection', 'dropped')).find(({ name }) => name === 'wallets').id;
+}
+
+test('a collection that returns holds the notices that wrote to its successor, even a purged one', async () => {
+  const fen = await wallet();
+  let id = await replaceWallets(await backUp());
+  await topUp('successor');
+  await dropWallets();
+  await collection('restore', 'wallets');
+  assert.deepEqual([await notices(), await wallet()], [[], fen + FEN]);
+
+  const paid = await backUp();
+  await dropWallets();
+  await collection('restore', 'wallets', '--id', id);
+  assert.deepEqual([(await notices()).map((one) => one.out_trade_no), await wallet()], [['successor'], fen]);
+  await deliverUndone();
+  assert.equal(await wallet(), fen + FEN);
+  // That moment has the first credit, which the history of the returned collection does not show.
+  await site.refuses(['backup', 'restore', '--at', paid, '--collection', 'wallets', '--yes'], 6, /successor\) .* the history does not show/);
+
+  id = await replaceWallets(await backUp());
+  await topUp('purged');
+  await dropWallets();
+  await collection('purge', 'wallets', '--yes');
+  await collection('restore', 'wallets', '--id', id);
+  await completeByHand('purged');
+  assert.equal(await wallet(), fen + 2 * FEN);
+});
+
+/** Credits the payment of the only notice, which must be held for inspection. */
+async function completeByHand(number) {
+  const rows = await notices();
+  assert.deepEqual(rows.map((one) => one.out_trade_no), [number]);
+  assert.match(rows[0].last_error, /add by hand what is missing, and --discard/);
+  await site.cli('db', 'update', 'wallets', '{"_id": "ann"}', JSON.stringify({ $inc: { fen: FEN } }));
+  await site.cli('wechat', 'notices', '--discard', rows[0].id);
+}
+
+test('a collection that returns with the writes of an undone notice makes it accepted', async () => {
+  const [at, fen] = [await backUp(), await wallet()];
+  await topUp('returned');
+  const id = await replaceWallets(at);
+  assert.equal((await notices()).length, 1);
+  await dropWallets();
+  await collection('restore', 'wallets', '--id', id);
+  assert.deepEqual([await notices(), await wallet()], [[], fen + FEN]);
+});
+
+test('the restore of a collection may take back a payment together with its undo', async () => {
+  const [at, fen] = [await backUp(), await wallet()];
+  await topUp('undone');
+  await site.cli('db', 'undo', 'wallets', '--operation', (await site.rows('db', 'history', 'wallets'))[0].operation, '--yes');
+  await replaceWallets(at);
+  await deliverUndone();
+  assert.equal(await wallet(), fen + FEN);
+});
+
+test('a rename holds the notices that wrote to another collection under the new name', async () => {
+  const [fen, id] = [await wallet(), await replaceWallets(await backUp())];
+  await topUp('renamed');
+  await collection('rename', 'wallets', 'aside');
+  await collection('rename', 'aside', 'wallets');
+  assert.deepEqual(await notices(), []);
+
+  await collection('restore', 'wallets', '--id', id, '--as', 'w_old');
+  await collection('rename', 'wallets', 'w_new');
+  await collection('rename', 'w_old', 'wallets');
+  await completeByHand('renamed');
+  assert.equal(await wallet(), fen + FEN);
 });
 
 test('a recovery does not repeat a refund that was made after the last backup', async () => {
