@@ -50,7 +50,7 @@ test('commands read and export with it, and change nothing', async () => {
   await read(site, 'db', 'export', 'orders', '--file', path.join(scratch, 'orders.xlsx'));
   await read(site, 'storage', 'cp', ':note.txt', path.join(scratch, 'copy.txt'));
   assert.equal(fs.readFileSync(path.join(scratch, 'copy.txt'), 'utf8'), 'kept');
-  assert.match(await read(site, 'db', 'history', 'orders', 'first'), /price/);
+  assert.equal(JSON.parse(await read(site, 'db', 'history', 'orders', 'first')).change, 'insert');
   await refuses(site, 'db', 'insert', 'orders', '{}');
   await refuses(site, 'db', 'run', 'db.collection("orders").add({ data: {} })');
   await refuses(site, 'storage', 'rm', ':note.txt');
