@@ -32,7 +32,8 @@ async function startStandIn({ apps, mchId = '1900000109' }) {
   const pay = new Pay(mchId, Object.keys(apps));
   /** @type {Request[]} */
   const requests = [];
-  const server = http.createServer(async (incoming, response) => {
+  // On a busy machine, the close of an idle connection could cross the next request.
+  const server = http.createServer({ keepAliveTimeout: 0 }, async (incoming, response) => {
     const { method = '', url: target = '', headers } = incoming;
     try {
       const { pathname: path, searchParams } = new URL(target, 'http://stand-in');

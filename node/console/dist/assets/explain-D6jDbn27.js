@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-B_P51RDo.js";
