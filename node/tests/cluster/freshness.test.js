@@ -152,7 +152,8 @@ class Run {
     if (signal === 'SIGKILL') {
       // It cannot become ready while it is cut off, so that is awaited below.
       this.site.restart(victim).catch(() => {});
-      await until(() => fetch(`http://127.0.0.1:${victim.http}/healthz`));
+      // Behind a forwarded port, it opens no other port until it knows that it is no copy.
+      await until(() => victim.server.log.includes('leads to this process') || fetch(`http://127.0.0.1:${victim.http}/healthz`));
     }
     // A paused node finds these requests before it has heard from the others.
     observer.release([victim]);
