@@ -79,7 +79,7 @@ test('a second merge of a workbook does not add its new row again', async () => 
   edit(third, { ...added, '>new<': '>newer<' });
   assert.throws(() => yunbase('db', 'import', goods.collectionName, third, '--conflict', 'merge'), /line 3 has no _id.*export again/);
   assert.deepEqual((await all(goods)).map(({ name }) => name), ['new', 'white']);
-  await goods.where({ name: 'new' }).remove();
+  await goods().where({ name: 'new' }).remove();
   yunbase('db', 'import', goods.collectionName, second, '--conflict', 'merge');
   assert.deepEqual((await all(goods)).map(({ name }) => name), ['white']);
 });
