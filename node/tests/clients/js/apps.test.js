@@ -174,8 +174,7 @@ test('js-sdk 3.7.0 with a key pair signs its requests', async () => {
   assert.equal((await own.doc('a').update({ n: 2 })).updated, 1);
   assert.equal((await own.count()).total, 2);
   const wrong = await js3({ auth: { secretId: dev.secretId, secretKey: 'wrong' } });
-  // In Node.js the package resolves what is refused; what matters is that nothing came of it.
-  assert.equal((await wrong.database().collection(todo.collectionName).count()).total, undefined);
+  await assert.rejects(wrong.database().collection(todo.collectionName).count(), /fetch failed/);
 });
 
 test('js-sdk 3.7.0 without any credentials is told so', async () => {

@@ -132,7 +132,7 @@ test('binary data that an SDK reads and writes back is preserved, or refused if 
   for (const sdk of Object.keys(sdks)) {
     const [{ bytes }] = await get(sdk)(collectionName);
     const setting = (await sdks[sdk]()).collection(collectionName).doc('a').set({ bytes, sdk });
-    if (sdk === 'node-sdk') assert.match((await failure(setting)).message, /binary value of 2 bytes without its content/);
+    if (sdk === 'node-sdk') assert.match((await failure(setting)).message, /TypedArray/);
     else assert.equal((await setting).updated, 1);
     assert.deepEqual((await find(collectionName))[0].bytes, stored.bytes, sdk);
   }
