@@ -108,7 +108,7 @@ pub(crate) fn plan(
         without_rules: survey.without_rules(&path, &settings),
         aliases: survey.environments,
         collections: survey.collections,
-        proposals: survey.proposals,
+        uncalled: survey.uncalled,
         for_anonymous: survey.for_anonymous,
         edits: Vec::new(),
         applied: Vec::new(),

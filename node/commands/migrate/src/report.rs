@@ -2,7 +2,7 @@
 //!
 //! Every sentence is a [`Text`], so that none can be added in only one language. JSON has the English one.
 
-mod proposal;
+mod edit;
 mod tasks;
 mod text;
 
@@ -19,7 +19,7 @@ use crate::script::Unreadable;
 use crate::server::ServerUrl;
 use crate::text::line_of;
 use crate::tree::{Change, Tree, child};
-pub(crate) use proposal::{Edit, Offer, Proposal};
+pub(crate) use edit::{Edit, Offer};
 
 /// What the user must do about a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -256,8 +256,9 @@ pub(crate) struct Report {
     pub(crate) edits: Vec<Offer>,
     /// The edits that the owner has chosen in this run.
     pub(crate) applied: Vec<Edit>,
+    /// The offers to close functions that no page seems to call.
     #[serde(skip)]
-    pub(crate) proposals: Vec<Proposal>,
+    pub(crate) uncalled: Vec<Finding>,
     /// The invoke rules that are written together with anonymous sign-in.
     #[serde(skip)]
     pub(crate) for_anonymous: Vec<Edit>,
@@ -289,20 +290,15 @@ impl Report {
     /// Gives a line to the tasks that have none, and collects the edits.
     pub(crate) fn complete(&mut self, tree: &Tree) {
         self.sort_findings();
-        for finding in self.findings.iter_mut().filter(|it| it.line.is_none()) {
+        for finding in self.findings.iter_mut().chain(&mut self.uncalled).filter(|it| it.line.is_none()) {
             finding.start = start(tree, &finding.file, finding.name.as_deref());
         }
-        for proposal in self.proposals.iter_mut().filter(|it| it.line.is_none()) {
-            if let Some((file, line)) = start(tree, &proposal.file, Some(proposal.edit.name())) {
-                (proposal.file, proposal.line) = (file, Some(line));
-            }
-        }
-        let proposed = self.proposals.iter().map(|it| it.edit.clone());
+        let closing = self.uncalled.iter().flat_map(|it| it.edits.iter().cloned());
         let collections = self.without_rules.iter();
         let rules = collections.flat_map(|it| Subject::Collection(&it.collection).edits());
         let used = self.findings.iter().filter(|it| it.task != Task::Unused);
         let choices = used.flat_map(|it| it.edits.iter().cloned());
-        for edit in proposed.chain(rules).chain(choices) {
+        for edit in closing.chain(rules).chain(choices) {
             if self.edits.iter().all(|offer| offer.edit != edit) {
                 let recommended = false;
                 self.edits.push(Offer { edit, recommended });

@@ -33,7 +33,7 @@ use crate::export::Export;
 use crate::install::{CLIENT, Options};
 use crate::layout::{Kind, Layout};
 use crate::presets::CLOSED;
-use crate::report::{Access, Edit, Finding, Proposal, Step, Task, WithoutRules};
+use crate::report::{Access, Edit, Finding, Step, Task, WithoutRules};
 use crate::tree::{Tree, child, extension, parent};
 use crate::web::Web;
 pub(crate) use functions::missing_package;
@@ -51,7 +51,8 @@ pub(crate) struct Survey {
     pub(crate) collections: BTreeSet<String>,
     /// Those of `collections` that a function fills only if it can create them, so that a deploy must not.
     pub(crate) seeded: BTreeSet<String>,
-    uses: BTreeMap<String, collections::Uses>,
+    /// The first use of each collection. One in a page comes before all others.
+    uses: BTreeMap<String, collections::Use>,
     /// The strings of the apps that are not migrated. They may use whatever has such a name.
     unsurveyed: BTreeSet<String>,
     /// The rules that `cloudbaserc.json` gives to collections.
@@ -67,8 +68,8 @@ pub(crate) struct Survey {
     pub(crate) files: files::Files,
     /// What web apps and orders need.
     pub(crate) steps: Vec<Step>,
-    /// Settings that the owner may choose.
-    pub(crate) proposals: Vec<Proposal>,
+    /// The offers to close functions that no page seems to call.
+    pub(crate) uncalled: Vec<Finding>,
     /// The invoke rules that the callers of js-sdk need once they sign in anonymously.
     pub(crate) for_anonymous: Vec<Edit>,
     /// Whether a function has a timer, which the vendor runs until the owner removes it there.
@@ -128,7 +129,6 @@ pub(crate) fn run(
     replacements::find(&sources, findings);
     ai::find(&sources, findings);
     report_layout(tree, layout, findings);
-    survey.proposals.retain(|it| !survey.unsurveyed.contains(it.edit.name()));
     for finding in findings.iter_mut().filter(|it| sources.is_unused(&it.file)) {
         finding.task = Task::Unused;
     }

@@ -9,9 +9,17 @@ use crate::apply::{choose, plan_with};
 use crate::export::Export;
 use crate::install::Options;
 use crate::plan::plan;
-use crate::report::Report;
+use crate::report::{Edit, Report};
 
 pub(crate) const URL: &str = "https://api.example.com";
+
+impl Edit {
+    /// The function, collection or setting that it is about.
+    pub(crate) fn name(&self) -> &str {
+        let name = &self.path[usize::from(self.path[0] != "files")];
+        name.strip_prefix(yunbase_base::policy::INVOKE_PREFIX).unwrap_or(name)
+    }
+}
 
 pub(crate) fn folder(files: &[(&str, &str)]) -> TempDir {
     let folder = tempfile::tempdir().unwrap();

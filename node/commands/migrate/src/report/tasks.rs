@@ -1,10 +1,9 @@
-//! Turns the findings, proposals and steps of a report into tasks in order of urgency, with each sentence once.
+//! Turns the findings, offers and steps of a report into tasks in order of urgency, with each sentence once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use yunbase_cli::language::{Language, Text};
 
-use super::proposal::UNCALLED;
 use super::text::{LISTED_MAX, listed};
 use super::{Edit, Finding, Report, Task, WithoutRules};
 use crate::presets::Subject;
@@ -81,7 +80,7 @@ pub(super) struct Item {
 pub(super) fn of(report: &Report, language: Language) -> Vec<Item> {
     let mut list = List { language, items: Vec::new() };
     list.add_steps(report);
-    list.add_proposals(report);
+    list.add_uncalled(&report.uncalled);
     list.add_rules(&report.without_rules);
     list.add_findings(&report.findings);
     list.add_domains(report);
@@ -108,7 +107,7 @@ impl List {
     fn add_steps(&mut self, report: &Report) {
         for step in &report.configure {
             let rank = match step.topic {
-                // The proposals say the same.
+                // The offers to close functions say the same.
                 "access" => continue,
                 "doctor" => Rank::Doctor,
                 "environment" => Rank::Environment,
@@ -120,18 +119,15 @@ impl List {
         }
     }
 
-    fn add_proposals(&mut self, report: &Report) {
-        let mut details = Vec::new();
-        for proposal in &report.proposals {
-            let places = self.places([(&*proposal.file, proposal.line)], 1);
-            details.push(self.detail(Some(proposal.edit.name()), &places, [&proposal.edit]));
+    fn add_uncalled(&mut self, functions: &[Finding]) {
+        for it in functions {
+            let detail = self.detail(it.name.as_deref(), &self.places([it.place(self.language)], 1), &it.edits);
+            self.add(Rank::OpenFunction, it.advice(self.language), vec![detail]);
         }
-        let ids = Vec::from_iter(report.proposals.iter().map(|it| it.edit.id()));
-        if ids.len() > 1 {
-            details.push(format!("{}{}", self.language.pick("All of them: ", "以上全部："), ids.join(",")));
-        }
-        if !details.is_empty() {
-            self.add(Rank::OpenFunction, UNCALLED.get(self.language), details);
+        if let [first, _, ..] = functions {
+            let ids = Vec::from_iter(functions.iter().flat_map(|it| &it.edits).map(Edit::id));
+            let all = format!("{}{}", self.language.pick("All of them: ", "以上全部："), ids.join(","));
+            self.add(Rank::OpenFunction, first.advice(self.language), vec![all]);
         }
     }
 

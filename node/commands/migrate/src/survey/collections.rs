@@ -13,14 +13,8 @@ use crate::flow::{Site, Strings, Values};
 use crate::presets::CLOSED;
 use crate::report::{Finding, WithoutRules};
 
-/// How the project uses one collection.
-#[derive(Debug, Default)]
-pub(super) struct Uses {
-    /// The first use in a page of the Mini Program.
-    place: Option<(String, usize)>,
-    /// The first use anywhere.
-    first_place: Option<(String, usize)>,
-}
+/// Whether it is in a page, its file and its line.
+pub(super) type Use = (bool, String, usize);
 
 /// The vendor's rule for collection names.
 pub(super) fn is_collection(name: &str) -> bool {
@@ -61,8 +55,7 @@ pub(super) fn find(sources: &Sources<'_>, survey: &mut Survey, findings: &mut Ve
 }
 
 pub(super) fn without_rules(survey: &Survey, name: &str, path: &str, project_file: &Value) -> WithoutRules {
-    let place = survey.uses.get(name).and_then(|it| it.place.as_ref().or(it.first_place.as_ref()));
-    let (file, line) = place.cloned().unwrap_or_else(|| (path.to_owned(), 1));
+    let (_, file, line) = survey.uses.get(name).cloned().unwrap_or_else(|| (false, path.to_owned(), 1));
     let is_seeded = survey.seeded.contains(name);
     let mode = if project_file["policy"][WITHOUT_RULES] == false { CLOSED } else { "PRIVATE" };
     let reason = match is_seeded {
@@ -81,12 +74,9 @@ pub(super) fn without_rules(survey: &Survey, name: &str, path: &str, project_fil
 
 fn note(sources: &Sources<'_>, survey: &mut Survey, site: Site<'_>, name: &str) {
     survey.collections.insert(name.to_owned());
-    let uses = survey.uses.entry(name.to_owned()).or_default();
-    let (file, line) = sources.place(site);
-    let place = || (file.to_owned(), line);
-    uses.first_place.get_or_insert_with(place);
-    if sources.is_in_page(site) {
-        uses.place.get_or_insert_with(place);
+    let (is_in_page, (file, line)) = (sources.is_in_page(site), sources.place(site));
+    if survey.uses.get(name).is_none_or(|(was_in_page, ..)| is_in_page && !was_in_page) {
+        survey.uses.insert(name.to_owned(), (is_in_page, file.to_owned(), line));
     }
 }
 

@@ -20,7 +20,7 @@ use super::{Survey, notices, routes};
 use crate::flow::FileId;
 use crate::layout::Kind;
 use crate::phone_check;
-use crate::report::{Finding, Proposal, Step, Task};
+use crate::report::{Finding, Step, Task};
 
 const WECHAT_USERS: &str = "auth.loginType == 'WECHAT'";
 /// The rule of the preset, spelled differently so that a later run can tell it from the owner's and the vendor's rules.
@@ -38,6 +38,10 @@ const DECLARED: Text = Text::fixed("cloudbaserc.json closes these functions", "c
 const RELAY: Text = Text::fixed(
     "users can reach these functions, which call functions by a computed name. Invoke rules do not apply to such calls, so a user who controls the name reaches even closed functions. Check the name against a list, or give `callers` to each function that users must not reach",
     "用户可以调用到这些云函数，而它们会调用名称在运行时才确定的云函数。调用规则对这类调用无效，因此能控制该名称的用户连已关闭的云函数也能调用。请用白名单校验名称，或为每个不应让用户调用到的云函数设置 `callers`",
+);
+const UNCALLED: Text = Text::fixed(
+    "users can call these functions, and no call was found in this folder's pages. Close those that no app needs; other functions still reach them",
+    "用户可以调用这些云函数，但在本目录的页面中没有找到对它们的调用。请关闭所有应用都不需要的云函数；其他云函数仍可调用",
 );
 const PAYS_ANYBODY: Text = Text::fixed(
     "users can call this function, which refunds or pays out without reading who calls; check `getWXContext().OPENID` against the order or your administrators, or set its invoke rule to false",
@@ -174,7 +178,7 @@ pub(super) fn choose(sources: &Sources<'_>, callers: &Callers<'_>, survey: &mut 
         };
         let member = ["policy", &setting];
         let chosen = chosen.filter(|(rule, _)| {
-            // An uncalled function gets a proposal below.
+            // An uncalled function gets an offer below.
             let is_worth_offering = !is_uncalled && (*rule != users || settings.is_triggered);
             own.is_some()
                 || settings.is_public
@@ -202,7 +206,9 @@ pub(super) fn choose(sources: &Sources<'_>, callers: &Callers<'_>, survey: &mut 
                 findings.push(routes::without_path(name, folder));
             } else if is_uncalled && !is_users_choice && !callers.called.misspelled.contains(name) {
                 to_close.push(format!("\"{INVOKE_PREFIX}{name}\": false"));
-                survey.proposals.push(Proposal::close_function(name, folder));
+                let finding = Finding::new(folder, None, "invoke", UNCALLED).about(name);
+                let is_unknown = survey.unsurveyed.contains(name);
+                survey.uncalled.extend((!is_unknown).then(|| finding.offer(&["policy", &setting], false)));
             }
             if signs.pays_out && !signs.reads_openid && !signs.reads_uid && !names_users {
                 findings.push(Finding::new(folder, None, "access", PAYS_ANYBODY).about(name).to(Task::EditCode));

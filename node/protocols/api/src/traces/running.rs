@@ -75,10 +75,8 @@ impl TraceService {
             Err(failure) => return Err(failure),
         };
         let access = documents.first().and_then(|one| one.get_document("access").ok());
-        match access.filter(|access| !access.is_empty()) {
-            Some(access) => Rules::parse(access).map(Some).map_err(|_| unexpected()),
-            None => Ok(default.or(Some(Rules::Private))),
-        }
+        let stored = access.filter(|access| !access.is_empty()).map(Rules::parse).transpose();
+        Ok(stored.map_err(|_| unexpected())?.or(default).or(Some(Rules::Private)))
     }
 }
 

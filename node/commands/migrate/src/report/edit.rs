@@ -2,13 +2,6 @@
 
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 use serde_json::Value;
-use yunbase_base::policy::INVOKE_PREFIX;
-use yunbase_cli::language::Text;
-
-pub(super) const UNCALLED: Text = Text::fixed(
-    "users can call these functions, and no call was found in this folder's pages. Close those that no app needs; other functions still reach them",
-    "用户可以调用这些云函数，但在本目录的页面中没有找到对它们的调用。请关闭所有应用都不需要的云函数；其他云函数仍可调用",
-);
 
 /// A value for one member of the project file.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,15 +18,6 @@ impl Edit {
 
     pub(crate) fn value(&self) -> Value {
         serde_json::from_str(&self.json).unwrap_or_default()
-    }
-
-    /// The function, collection or setting that it is about.
-    pub(crate) fn name(&self) -> &str {
-        match &self.path[..] {
-            [section, _] if section == "files" => section,
-            [_, name, ..] => name.strip_prefix(INVOKE_PREFIX).unwrap_or(name),
-            _ => "",
-        }
     }
 
     pub(crate) fn id(&self) -> String {
@@ -59,22 +43,4 @@ pub(crate) struct Offer {
     pub(crate) edit: Edit,
     /// Always false, because each edit can refuse a request or open access. Scripts read it.
     pub(crate) recommended: bool,
-}
-
-/// The offer to close a function that no page seems to call.
-#[derive(Debug)]
-pub(crate) struct Proposal {
-    pub(crate) edit: Edit,
-    pub(super) file: String,
-    pub(super) line: Option<usize>,
-}
-
-impl Proposal {
-    pub(crate) fn close_function(name: &str, folder: &str) -> Self {
-        Self {
-            edit: Edit::new(&["policy", &format!("{INVOKE_PREFIX}{name}")], &false.into()),
-            file: folder.to_owned(),
-            line: None,
-        }
-    }
 }
