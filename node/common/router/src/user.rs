@@ -135,8 +135,20 @@ impl Router {
         collection: &str,
         afresh: bool,
     ) -> Result<(u64, Arc<Rules>), Failure> {
+        let closes = self.closes_without_rules(&call.env, collection);
+        self.rules_under(group, call, collection, afresh, closes).await
+    }
+
+    /// Like [`Self::rules_of`], under a policy that `closes` the collections without rules, or does not.
+    async fn rules_under(
+        &self,
+        group: GroupId,
+        call: &Call,
+        collection: &str,
+        afresh: bool,
+        closes: bool,
+    ) -> Result<(u64, Arc<Rules>), Failure> {
         let env = call.env.as_str();
-        let closes = self.closes_without_rules(env, collection);
         let mut identity = self.map.env_identity(env);
         if closes {
             // A change of the policy raises no version, so what was heard before it must not be found.
@@ -195,10 +207,12 @@ pub fn decide_watch<'a>(
         };
         let group = router.group_of(env)?;
         subject_of(&call.op)?;
-        let (version, rules) = router.rules_of(group, call, collection, true).await?;
+        let closes = router.closes_without_rules(env, collection);
+        let (version, rules) = router.rules_under(group, call, collection, true, closes).await?;
         let watcher = Watcher {
             user: user.clone(),
             collection: collection.to_owned(),
+            may_be_default: !closes && matches!(*rules, Rules::Private),
             rules,
             filter: fill_in(query, user)?,
             opened_ms,

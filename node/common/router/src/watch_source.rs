@@ -88,6 +88,10 @@ impl ChangeSource for Replica {
         found
     }
 
+    fn closes_without_rules(&self, query: &WatchQuery) -> bool {
+        self.router.closes_without_rules(&query.env, &query.collection)
+    }
+
     fn scanner(&self) -> Option<&dyn Scanner> {
         Some(self)
     }
@@ -177,6 +181,10 @@ impl ChangeSource for Remote {
 
     fn changes(&self, after: Position, limits: &Limits) -> Result<Changes, ChangesError> {
         self.changes_of(ALL_ENVIRONMENTS, after, limits)
+    }
+
+    fn closes_without_rules(&self, query: &WatchQuery) -> bool {
+        self.router.closes_without_rules(&query.env, &query.collection)
     }
 
     fn has_log_of(&self, _env: &str, _after: Position) -> bool {

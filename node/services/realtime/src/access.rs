@@ -46,7 +46,7 @@ pub trait Access: Send + Sync + 'static {
     ) -> BoxFuture<'a, Result<Grant, Failure>>;
 
     /// Like [`Self::admit`] for the caller of `query`, whose filter is `filter`. Also returns the decision behind the grant, if
-    /// `get()` or `now` can change it.
+    /// `get()`, `now` or the policy can change it.
     fn decide<'a>(
         &'a self,
         query: &'a WatchQuery,

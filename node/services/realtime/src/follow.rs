@@ -87,9 +87,10 @@ impl Follower {
         let review = self.review();
         let (mut empty, mut due) = (Vec::new(), Vec::new());
         for (number, shared) in self.registry.values_mut() {
+            let query = &shared.evaluation.query.query;
             shared.subscribers.retain(|subscriber| {
                 let permit = subscriber.permit.as_ref();
-                if permit.is_some_and(|permit| permit.is_due(review.now_ms)) {
+                if permit.is_some_and(|permit| permit.is_due(query, &review)) {
                     due.push(number);
                 }
                 !subscriber.watch.is_closed() && !subscriber.outbox.is_closed()

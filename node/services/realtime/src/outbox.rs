@@ -329,7 +329,7 @@ pub(crate) struct Subscriber {
     pub(crate) outbox: Arc<Outbox>,
     /// Who watches under access rules and a sign-in; `None`: an administrator.
     pub(crate) user: Option<Arc<EndUser>>,
-    /// Present if the read rule depends on `get()` or `now`.
+    /// Present if the read rule depends on `get()`, `now` or the policy.
     pub(crate) permit: Option<Box<Permit>>,
     ended: bool,
 }

@@ -1,4 +1,4 @@
-//! Keeps a watch within a read rule that depends on `get()` or `now`. Other watches have no permit.
+//! Keeps a watch within a read rule that depends on `get()`, `now` or the policy `access_without_rules`. Other watches have no permit.
 //!
 //! The rule is evaluated again when the change log shows a change of a field that it has read, or when a time that it compares
 //! has come. That precedes the delivery of any later change. A watch that cannot be confirmed gets nothing and is asked to
@@ -50,8 +50,10 @@ impl Permit {
     }
 
     /// Whether it must be confirmed even without events.
-    pub(crate) fn is_due(&self, now_ms: i64) -> bool {
-        has_come(self.decision.until_ms, now_ms) || has_come(self.expiry_ms, now_ms)
+    pub(crate) fn is_due(&self, query: &WatchQuery, review: &Review) -> bool {
+        has_come(self.decision.until_ms, review.now_ms)
+            || has_come(self.expiry_ms, review.now_ms)
+            || review.has_lapsed(&self.decision, query)
     }
 
     /// Whether the user may still read the result of `query`, and `events`. Fails if the rule refuses or cannot be evaluated.
@@ -61,6 +63,9 @@ impl Permit {
         events: &[Arc<Event>],
         review: &Review,
     ) -> Result<bool, Failure> {
+        if review.has_lapsed(&self.decision, query) {
+            return Ok(false);
+        }
         let now_ms = review.now_ms;
         let mut checks_result = has_come(self.expiry_ms, now_ms);
         if self.is_stale.load(Ordering::Relaxed) || has_come(self.decision.until_ms, now_ms) {

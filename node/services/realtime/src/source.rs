@@ -51,6 +51,9 @@ pub trait ChangeSource: Send + Sync + 'static {
         deadline: Instant,
     ) -> Result<(Vec<RawDocumentBuf>, Position), Failure>;
 
+    /// Whether the policy now closes the collection of `query` if that has no rules.
+    fn closes_without_rules(&self, query: &WatchQuery) -> bool;
+
     /// What reads first results in place of [`Self::find`], if the source schedules its own queries.
     fn scanner(&self) -> Option<&dyn Scanner> {
         None

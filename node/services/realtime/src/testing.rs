@@ -38,6 +38,7 @@ pub struct Fixture {
     pub(crate) finds: AtomicU64,
     pub(crate) fails_finds: AtomicBool,
     pub(crate) is_rebuilt: AtomicBool,
+    pub(crate) closes: AtomicBool,
     log_index: AtomicU64,
     news: watch::Sender<u64>,
 }
@@ -58,6 +59,7 @@ impl Fixture {
             database: Database::open(store, Options { retention }).unwrap(),
             finds: AtomicU64::new(0),
             fails_finds: AtomicBool::new(false),
+            closes: AtomicBool::new(false),
             is_rebuilt: AtomicBool::new(false),
             log_index: AtomicU64::new(0),
             news: watch::Sender::new(0),
@@ -140,6 +142,10 @@ impl Fixture {
 impl ChangeSource for Fixture {
     fn serves(&self) -> bool {
         !self.is_rebuilt.load(Ordering::Relaxed)
+    }
+
+    fn closes_without_rules(&self, _query: &WatchQuery) -> bool {
+        self.closes.load(Ordering::Relaxed)
     }
 
     fn barrier(&self, _deadline: Instant) -> BoxFuture<'_, Result<(), Failure>> {

@@ -238,6 +238,13 @@ test('what has no rules is closed, also a collection that a function creates, un
   yunbase('policy', 'set', 'access_without_rules=true', ...env);
   await phone.retry(() => join('later'));
   await assert.rejects(join('staff'), { errCode: -502003 });
+
+  const watch = Promise.withResolvers();
+  const opened = Promise.withResolvers();
+  cloud.database().collection('later').watch({ onChange: opened.resolve, onError: watch.resolve });
+  await opened.promise;
+  yunbase('policy', 'set', 'access_without_rules=false', ...env);
+  assert.match((await watch.promise).errMsg, /ADMINONLY/, 'an open watch ends with the access');
 });
 
 test('a function answers at the path that a page requests once that offer is applied', async () => {

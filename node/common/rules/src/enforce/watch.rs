@@ -27,6 +27,8 @@ pub struct Watcher {
     pub collection: String,
     /// Its rules.
     pub rules: Arc<Rules>,
+    /// Whether the rules may be the default ones, which a change of the policy closes without a change of the collection.
+    pub may_be_default: bool,
     /// The query, with its placeholders filled in.
     pub filter: RawDocumentBuf,
     /// When the watch was first opened.
@@ -133,7 +135,12 @@ impl Decision {
 
     /// Whether only other rules could change it.
     pub fn is_constant(&self) -> bool {
-        self.documents.is_empty() && self.until_ms.is_none() && !self.is_timed()
+        self.documents.is_empty() && self.until_ms.is_none() && !self.is_timed() && !self.depends_on_policy()
+    }
+
+    /// Whether it lapses when the policy closes the collections without rules.
+    pub fn depends_on_policy(&self) -> bool {
+        self.watcher.may_be_default
     }
 
     /// Whether [`Self::restriction`] depends on the time.

@@ -2,7 +2,7 @@
 //! to read, for as long as those rules and the user's session remain valid.
 //!
 //! When the rules of a collection change, the watches of end users end at that position of the change log, and their clients
-//! subscribe again. A decision that depends on `get()` or `now` stays with its watch, which renews it.
+//! subscribe again. A decision that depends on `get()`, `now` or the policy stays with its watch, which renews it.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

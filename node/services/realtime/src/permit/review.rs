@@ -55,6 +55,11 @@ impl Review {
         renewed.expect("the reads of a review block")
     }
 
+    /// Whether a change of the policy has ended `decision` about the watch of `query`.
+    pub(super) fn has_lapsed(&self, decision: &Decision, query: &WatchQuery) -> bool {
+        decision.depends_on_policy() && self.source.closes_without_rules(query)
+    }
+
     /// The current result of `query`.
     pub(super) fn result(&self, query: &WatchQuery) -> Result<Vec<RawDocumentBuf>, Failure> {
         let mut documents = self.find(query, query.find(self.limits.documents_max, 0))?;

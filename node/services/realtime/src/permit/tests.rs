@@ -25,6 +25,7 @@ use crate::source::ChangeSource as _;
 use crate::testing::{ENV, Fixture, raw};
 
 const IS_ACTIVE: &str = "get(`database.staff.${auth.openid}`).active == true";
+const NO_RULES: &str = "";
 const REFUSED: &str = "COLLECTION_PERMISSION_DENIED";
 const RESUME: &str = "CHECK_EVENT";
 
@@ -65,11 +66,16 @@ impl Shop {
             limit: None,
             now_ms: 0,
         };
-        let access = raw(&doc! { "mode": "CUSTOM", "rule": { "read": rule } });
+        let access = if rule == NO_RULES {
+            doc! {}
+        } else {
+            doc! { "mode": "CUSTOM", "rule": { "read": rule } }
+        };
         let watcher = Watcher {
             user: ann.clone(),
             collection: "c".into(),
-            rules: Arc::new(Rules::parse(&access).unwrap()),
+            rules: Arc::new(Rules::parse(&raw(&access)).unwrap()),
+            may_be_default: rule == NO_RULES,
             filter: raw(filter),
             opened_ms: 0,
         };
@@ -146,6 +152,21 @@ fn a_dismissed_clerk_gets_no_later_order() {
             shop.follower.work(joins);
             assert_eq!(shop.sent_at(1), REFUSED, "{rule}, {dismissal:?}");
         }
+    }
+}
+
+#[test]
+fn a_watch_without_rules_gets_nothing_after_the_policy_has_closed_its_collection() {
+    for has_order in [false, true] {
+        let mut shop = Shop::new();
+        shop.watch(NO_RULES, &doc! {});
+        shop.bed.insert(&[doc! { "_id": 1, "_openid": user("ann").openid }]);
+        assert_eq!(shop.sent_at(1), "add");
+        shop.bed.closes.store(true, Ordering::Relaxed);
+        if has_order {
+            shop.bed.insert(&[doc! { "_id": "secret", "_openid": user("ann").openid }]);
+        }
+        assert_eq!(shop.sent_at(2), RESUME);
     }
 }
 
