@@ -43,7 +43,8 @@ fn conditions(field: &Field, word: &str) -> Vec<Document> {
     } else if field.kind != Kind::Number {
         return any;
     }
-    let mut equal = vec![Bson::from(word)];
+    // The pattern finds the word itself.
+    let mut equal = Vec::from_iter(any.is_empty().then(|| Bson::from(word)));
     equal.extend(number_of(word));
     for (choice, label) in &field.choice_labels {
         if label.to_lowercase().contains(&word.to_lowercase()) {
@@ -51,7 +52,7 @@ fn conditions(field: &Field, word: &str) -> Vec<Document> {
             equal.extend(Scalar::Long.holding(choice));
         }
     }
-    any.push(doc! { &field.name: { "$in": equal } });
+    any.extend((!equal.is_empty()).then(|| doc! { &field.name: { "$in": equal } }));
     any
 }
 
@@ -113,11 +114,10 @@ mod tests {
 
     #[test]
     fn a_word_is_part_of_a_text_or_the_whole_of_another_value() {
-        let equal = doc! { "$in": ["1.5", 1.5] };
         let any = vec![
             doc! { "to.name": { "$regex": r"1\.5", "$options": "i" } },
-            doc! { "to.name": equal.clone() },
-            doc! { "total": equal },
+            doc! { "to.name": { "$in": [1.5] } },
+            doc! { "total": { "$in": ["1.5", 1.5] } },
         ];
         assert_eq!(of_paths(" 1.5 ", &["to.name"], &["total"]), Ok(doc! { "$and": [{ "$or": any }] }));
         for paths in [&[][..], &["$where"], &["a\0"], &["a"; FIELDS_MAX + 1]] {
