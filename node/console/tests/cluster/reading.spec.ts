@@ -132,3 +132,51 @@ test('an editor sees and chooses a reference by its label, and a new document ha
   await expect(owner.getByRole('textbox', { name: 'Document as JSON' })).toHaveText(/"name": "",\s*"classId": ""/);
   await owner.close();
 });
+
+test('200,000 orders open within 300 ms, and are searched within a second @speed @benchmark', async ({ page }) => {
+  const [ORDERS, BATCH, ROUNDS] = [200_000, 1000, 5];
+  const call = await apiOf();
+  const order = (at: number) => ({
+    _id: newId(),
+    _openid: `o${newId().slice(5)}`,
+    number: `NO${1e9 + at}`,
+    customer: at % (ORDERS / ROUNDS) ? `李明 ${at}` : `王芳 Fang${at / (ORDERS / ROUNDS)}`,
+    status: at % 20 ? 'shipped' : 'paid',
+    total: at % 900,
+    address: { city: '杭州', street: `文三路 ${at % 500} 号`, phone: String(13_800_000_000 + at) },
+    items: [1, 2].map((count) => ({ sku: `sku-${(at * count) % 700}`, title: '龙井茶 250 g', count })),
+  });
+  const batch = (from: number) => Array.from({ length: BATCH }, (_, at) => order(from + at));
+  const collection = await addCollection(call, batch(0));
+  for (let at = BATCH; at < ORDERS; at += BATCH) await call('Data/Execute', { env, insert: { collection, documents: batch(at) } });
+  await signIn(page);
+  /** Milliseconds from the next click or key to the first frame whose grid has `text`. */
+  const untilShown = async (text: string, act: () => Promise<void>) => {
+    const watching = await page.evaluateHandle((wanted) => {
+      let began = 0;
+      for (const type of ['pointerdown', 'keydown']) addEventListener(type, () => (began ||= performance.now()), { capture: true });
+      const { promise, resolve } = Promise.withResolvers<number>();
+      const look = () => {
+        if (began && document.querySelector('[role=grid]')?.textContent.includes(wanted)) resolve(performance.now() - began);
+        else requestAnimationFrame(look);
+      };
+      look();
+      return { promise };
+    }, text);
+    await act();
+    return Math.round(await watching.evaluate(({ promise }) => promise));
+  };
+  const small = await addCollection(call, [{ _id: 'a', name: 'Ann' }]);
+  const [opened, found]: [number[], number[]] = [[], []];
+  for (let round = 0; round < ROUNDS; round++) {
+    await page.goto(`${env}/data/${small}`);
+    await expect(page.getByRole('gridcell', { name: 'Ann' })).toBeVisible();
+    opened.push(await untilShown('李明', () => page.getByRole('link', { name: collection }).first().click()));
+    await page.getByRole('searchbox', { name: 'Filter' }).fill(`王芳 fang${round}`);
+    found.push(await untilShown(`Fang${round}`, () => page.keyboard.press('Enter')));
+  }
+  console.log(`first page: ${opened.join(', ')} ms; search: ${found.join(', ')} ms`);
+  const median = (times: number[]) => times.toSorted((a, b) => a - b)[(ROUNDS - 1) / 2];
+  expect.soft(median(opened)).toBeLessThan(300);
+  expect(median(found)).toBeLessThan(1000);
+});
