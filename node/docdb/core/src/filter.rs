@@ -16,6 +16,7 @@ mod parse;
 pub(crate) mod pattern;
 mod position;
 pub(crate) mod schema;
+mod screen;
 mod shape;
 
 #[cfg(test)]
@@ -29,6 +30,8 @@ mod pattern_test;
 #[cfg(test)]
 mod schema_test;
 
+use std::sync::OnceLock;
+
 use bson::{RawBsonRef, RawDocument};
 
 pub use bounds::Interval;
@@ -40,6 +43,7 @@ pub(crate) use pattern::WorkScope;
 
 use modifier::Modifier;
 use schema::Schema;
+use screen::Screen;
 
 use crate::error::Result;
 use crate::expr::{Bindings, Expression};
@@ -64,6 +68,7 @@ pub fn within_write_budget<T>(work: impl FnOnce() -> T) -> T {
 #[derive(Debug, Clone)]
 pub struct Filter {
     root: Node,
+    screens: OnceLock<Vec<Screen>>,
 }
 
 /// A condition on a whole document.
@@ -93,6 +98,10 @@ pub(crate) enum Node {
 }
 
 impl Filter {
+    fn of(root: Node) -> Self {
+        Self { root, screens: OnceLock::new() }
+    }
+
     /// Parses a filter as clients send it; refuses what is malformed, unknown or beyond limits.
     pub fn parse(filter: &RawDocument, context: &FilterContext) -> Result<Self> {
         let bindings = Bindings { now_ms: context.now_ms, ..Bindings::default() };
@@ -102,7 +111,7 @@ impl Filter {
     /// Parses a filter in whose expressions some variables have known values.
     pub(crate) fn parse_with(filter: &RawDocument, bindings: &Bindings<'_>) -> Result<Self> {
         crate::value::check_document(filter)?;
-        let filter = Self { root: Parser::with(*bindings).document(filter)? };
+        let filter = Self::of(Parser::with(*bindings).document(filter)?);
         filter.check_near()?;
         filter.check_collation()?;
         Ok(filter)
@@ -110,7 +119,7 @@ impl Filter {
 
     /// A filter that every document satisfies.
     pub(crate) fn everything() -> Self {
-        Self { root: Node::All(Vec::new()) }
+        Self::of(Node::All(Vec::new()))
     }
 
     /// The filter that holds when both do.
@@ -118,16 +127,16 @@ impl Filter {
         if self.is_empty() {
             return other;
         }
-        Self { root: Node::All(vec![self.root, other.root]) }
+        Self::of(Node::All(vec![self.root, other.root]))
     }
 
     /// The filters that must all hold for this one to hold.
     pub(crate) fn into_conditions(self) -> Vec<Self> {
         match self.root {
             Node::All(nodes) if !nodes.is_empty() => {
-                nodes.into_iter().flat_map(|root| Self { root }.into_conditions()).collect()
+                nodes.into_iter().flat_map(|root| Self::of(root).into_conditions()).collect()
             }
-            root => vec![Self { root }],
+            root => vec![Self::of(root)],
         }
     }
 
@@ -145,7 +154,13 @@ impl Filter {
     /// Whether `document` satisfies the filter. Errors come from expressions and regular expressions
     /// that go over their limits, and from malformed documents.
     pub fn matches(&self, document: &RawDocument) -> Result<bool> {
-        let _shared = WorkScope::open();
+        let scope = WorkScope::open();
+        // A screen saves steps, and all releases must count those of a command alike.
+        if scope.is_outermost()
+            && any(self.screens.get_or_init(|| Screen::all_of(&self.root)), |screen| screen.rejects(document))?
+        {
+            return Ok(false);
+        }
         self.root.matches(document)
     }
 

@@ -161,7 +161,7 @@ impl Filter {
     pub(crate) fn and_near(self, path: Path, near: Near) -> Result<Self> {
         let condition = Condition::Test(Test::Geo(Box::new(GeoTest::Near(near))));
         let node = Node::Field { path, condition };
-        let filter = Self { root: Node::All(vec![node, self.root]) };
+        let filter = Self::of(Node::All(vec![node, self.root]));
         filter.check_near()?;
         Ok(filter)
     }

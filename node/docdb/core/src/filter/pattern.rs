@@ -13,6 +13,7 @@ mod length;
 mod linear;
 mod machine;
 mod matcher;
+mod needles;
 mod program;
 mod translate;
 mod work;
@@ -34,6 +35,7 @@ use matcher::Matcher;
 use translate::Dialect;
 
 pub(crate) use finder::Finder;
+pub(crate) use needles::Needles;
 pub(crate) use work::WorkScope;
 
 /// A compiled regular expression that remembers how it was written.

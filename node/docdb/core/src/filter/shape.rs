@@ -46,8 +46,7 @@ impl Filter {
                 // Always true, and never exact.
                 shared.push(Node::Nor(Vec::new()));
             }
-            let with_branch =
-                |branch: &Node| Self { root: Node::All(shared.iter().chain([branch]).cloned().collect()) };
+            let with_branch = |branch: &Node| Self::of(Node::All(shared.iter().chain([branch]).cloned().collect()));
             Some(branches.iter().map(with_branch).collect())
         });
         disjunctions.take(DISJUNCTIONS_MAX)

@@ -56,7 +56,7 @@ impl Linear {
         (text.len() as u64).saturating_add(1).saturating_mul(self.steps_per_byte).saturating_add(START_STEPS)
     }
 
-    pub(super) fn is_match(&self, text: &str) -> bool {
+    pub(super) fn is_match(&self, text: &[u8]) -> bool {
         self.regex.is_match(text)
     }
 }
@@ -68,7 +68,7 @@ fn states(hir: &Hir) -> u64 {
 }
 
 /// About how many states there are.
-fn size(hir: &Hir) -> u64 {
+pub(super) fn size(hir: &Hir) -> u64 {
     count(hir, &|ranges| 1 + ranges as u64)
 }
 

@@ -74,7 +74,7 @@ impl Matcher {
 }
 
 fn search(linear: &Linear, text: &str) -> Result<bool, Exhausted> {
-    if work::spend(linear.cost(text)) { Ok(linear.is_match(text)) } else { Err(Exhausted) }
+    if work::spend(linear.cost(text)) { Ok(linear.is_match(text.as_bytes())) } else { Err(Exhausted) }
 }
 
 fn backtrack(program: &Program, text: &str) -> Result<bool, Exhausted> {

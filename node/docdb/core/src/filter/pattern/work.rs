@@ -46,6 +46,11 @@ impl WorkScope {
         if spend(steps) { Ok(()) } else { Err(max()) }
     }
 
+    /// Whether it has a budget of its own, which is never so in a replicated command.
+    pub(crate) fn is_outermost(&self) -> bool {
+        self.is_outermost
+    }
+
     pub(super) fn of(max: u64) -> Self {
         let is_outermost = OPEN.get().is_none();
         if is_outermost {
