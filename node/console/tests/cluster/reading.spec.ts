@@ -148,13 +148,15 @@ test('200,000 orders open within 300 ms, and are searched within a second @speed
   });
   const batch = (from: number) => Array.from({ length: BATCH }, (_, at) => order(from + at));
   const collection = await addCollection(call, batch(0));
-  for (let at = BATCH; at < ORDERS; at += BATCH) await call('Data/Execute', { env, insert: { collection, documents: batch(at) } });
+  for (let at = BATCH; at < ORDERS; at += BATCH)
+    await call('Data/Execute', { env, insert: { collection, documents: batch(at) } });
   await signIn(page);
   /** Milliseconds from the next click or key to the first frame whose grid has `text`. */
   const untilShown = async (text: string, act: () => Promise<void>) => {
     const watching = await page.evaluateHandle((wanted) => {
       let began = 0;
-      for (const type of ['pointerdown', 'keydown']) addEventListener(type, () => (began ||= performance.now()), { capture: true });
+      for (const type of ['pointerdown', 'keydown'])
+        addEventListener(type, () => (began ||= performance.now()), { capture: true });
       const { promise, resolve } = Promise.withResolvers<number>();
       const look = () => {
         if (began && document.querySelector('[role=grid]')?.textContent.includes(wanted)) resolve(performance.now() - began);
