@@ -51,12 +51,16 @@ impl FailureDetector {
 
 /// Watches the leaders of a host's groups until the host is dropped.
 pub(crate) async fn run(host: Weak<HostInner>, options: RaftOptions) {
+    let mut is_following = true;
     loop {
-        tokio::time::sleep(options.read_lease() / LEASE_TICKS).await;
+        // A host that follows nobody only has to notice when it begins to.
+        let ticks = if is_following { 1 } else { LEASE_TICKS / 2 };
+        tokio::time::sleep(options.read_lease() / LEASE_TICKS * ticks).await;
         let Some(host) = host.upgrade() else {
             return;
         };
         let followed = followed_groups(&host);
+        is_following = !followed.is_empty();
         for (leader, ticks) in host.peers.detector.tick(followed.keys().copied()) {
             let (peer, groups) = &followed[&leader];
             if ticks % PROBE_TICKS == 0 {

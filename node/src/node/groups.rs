@@ -127,7 +127,7 @@ impl Groups {
             }
             self.close_departed(&peers).await;
             tokio::select! {
-                () = tokio::time::sleep(POLL) => {}
+                () = yunbase_jobs::pause(POLL) => {}
                 _ = maps.changed() => {}
                 _ = stop.wait_for(|stopping| *stopping) => return,
             }

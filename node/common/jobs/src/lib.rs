@@ -5,12 +5,14 @@
 
 #![forbid(unsafe_code)]
 
+mod pause;
 mod periodic;
 mod record;
 mod supervisor;
 #[cfg(test)]
 mod tests;
 
+pub use pause::pause;
 pub use periodic::{Every, every};
 pub use record::{State, Status};
 pub use supervisor::Supervisor;

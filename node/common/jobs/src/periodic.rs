@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::record::{CURRENT, LastError};
 
@@ -66,7 +66,7 @@ impl Every {
             tokio::select! {
                 biased;
                 _ = self.stop.wait_for(|stopping| *stopping) => return false,
-                () = sleep(pause) => {}
+                () = crate::pause(pause) => {}
             }
             let errors: Vec<String> = tokio::select! {
                 errors = pass => errors.into_iter().collect(),

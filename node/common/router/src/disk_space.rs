@@ -139,7 +139,7 @@ pub fn run(
                 }
             }
             tokio::select! {
-                () = tokio::time::sleep(PAUSE) => {}
+                () = yunbase_jobs::pause(PAUSE) => {}
                 _ = stop.wait_for(|stopping| *stopping) => return,
             }
         }

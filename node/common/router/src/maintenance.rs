@@ -68,7 +68,7 @@ pub fn run(router: Arc<Router>, retention: Arc<dyn Clock>, mut stop: watch::Rece
             }
             let pause = if builds { Duration::ZERO } else { PAUSE };
             tokio::select! {
-                () = tokio::time::sleep(pause) => {}
+                () = yunbase_jobs::pause(pause) => {}
                 _ = stop.wait_for(|stopping| *stopping) => return,
             }
         }
@@ -100,7 +100,7 @@ pub fn watch_groups(
                 }
             }
             tokio::select! {
-                () = tokio::time::sleep(PAUSE) => {}
+                () = yunbase_jobs::pause(PAUSE) => {}
                 _ = stop.wait_for(|stopping| *stopping) => return,
             }
         }

@@ -76,7 +76,7 @@ impl Checker {
                 watches.extend(opened.map(|group| self.watch(group)));
                 tokio::select! {
                     Some(closed) = watches.next() => drop(watched.remove(&closed)),
-                    () = tokio::time::sleep(PAUSE) => {}
+                    () = yunbase_jobs::pause(PAUSE) => {}
                     _ = stop.wait_for(|stopping| *stopping) => return,
                 }
             }

@@ -75,7 +75,7 @@ pub fn run(
             loop {
                 let now = observe(&peers, &mut silent_since).await;
                 now.log_changes_since(&observed.send_replace(now.clone()));
-                tokio::time::sleep(INTERVAL).await;
+                yunbase_jobs::pause(INTERVAL).await;
             }
         };
         tokio::select! {

@@ -60,7 +60,7 @@ pub fn run(router: Arc<Router>, map: SharedMap, mut stop: watch::Receiver<bool>)
             }
             let pause = if busy { BUSY_PAUSE } else { IDLE_PAUSE };
             tokio::select! {
-                () = tokio::time::sleep(pause) => {}
+                () = yunbase_jobs::pause(pause) => {}
                 _ = changes.changed() => {}
                 _ = stop.wait_for(|stopping| *stopping) => return,
             }

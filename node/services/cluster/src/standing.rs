@@ -42,7 +42,7 @@ pub fn run(
                 return;
             }
             tokio::select! {
-                () = tokio::time::sleep(PAUSE) => {}
+                () = yunbase_jobs::pause(PAUSE) => {}
                 _ = stop.wait_for(|stopping| *stopping) => return,
             }
             let known = map.get();

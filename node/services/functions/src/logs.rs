@@ -149,7 +149,7 @@ impl CallLog {
     pub(crate) async fn run(self, mut stopping: watch::Receiver<bool>) {
         loop {
             let stops = tokio::select! {
-                () = tokio::time::sleep(LOG_PAUSE) => false,
+                () = yunbase_jobs::pause(LOG_PAUSE) => false,
                 () = self.0.full.notified() => false,
                 _ = stopping.wait_for(|stopping| *stopping) => true,
             };

@@ -155,7 +155,7 @@ pub(crate) async fn run(background: Arc<Background>, mut stopping: watch::Receiv
             tasks.start(env, || environment::follow(background.clone(), led));
         }
         tokio::select! {
-            () = tokio::time::sleep(LOOK_PAUSE) => {}
+            () = yunbase_jobs::pause(LOOK_PAUSE) => {}
             _ = stopping.wait_for(|stopping| *stopping) => return,
         }
     }

@@ -61,7 +61,7 @@ impl Mover {
                 }
                 tokio::select! {
                     Some(env) = running.next() => drop(names.remove(&env)),
-                    () = tokio::time::sleep(POLL) => {}
+                    () = yunbase_jobs::pause(POLL) => {}
                     _ = stop.wait_for(|stopping| *stopping) => return,
                 }
             }

@@ -210,7 +210,7 @@ impl Scheduler {
     /// Waits for the next tick, or for a task to end. The panic of a task becomes that of the job, so that it is reported.
     async fn wait(&mut self) {
         tokio::select! {
-            () = tokio::time::sleep(TICK) => {}
+            () = yunbase_jobs::pause(TICK) => {}
             Some(ended) = self.tasks.join_next_with_id() => {
                 let task = match ended {
                     Ok((id, ())) => id,
