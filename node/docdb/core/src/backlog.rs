@@ -23,10 +23,10 @@ pub use self::read::Lag;
 pub(crate) use self::read::lags;
 pub(crate) use self::transfer::Transfer;
 use crate::catalog::Collection;
-use crate::change_log::ChangeRef;
+use crate::change_log::{self, ChangeRef};
 use crate::draft::Draft;
 use crate::keys::{self, CollectionId, Position};
-use crate::kv::{Family, StorageError, StorageResult};
+use crate::kv::StorageResult;
 use crate::manage;
 use crate::state::State;
 
@@ -71,9 +71,7 @@ pub(crate) fn keep(state: &State, draft: &mut Draft<'_>, last: Position) -> Stor
         return Ok(false);
     }
     let range = keys::changes(state.trimmed_to().next(), last.next());
-    for (key, record) in draft.first_entries(Family::Changes, &range, usize::MAX, usize::MAX)? {
-        let position = keys::change_position(&key)
-            .ok_or_else(|| StorageError::corrupt("a change log key has an invalid length"))?;
+    for (position, record) in change_log::first_records(draft, &range, usize::MAX, usize::MAX)? {
         if let Some(change) = ChangeRef::for_triggers(&record)?
             && let Some((id, slowest)) = behind.get(change.env)
             && slowest.is_before(change.collection, position)

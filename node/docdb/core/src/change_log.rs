@@ -4,17 +4,23 @@
 //! It is cut into segments; when the log has too many bytes or a segment is too old, whole segments are
 //! deleted from its front as part of an apply, so all replicas hold the same changes. A reader that
 //! fell behind learns so by a typed error and must read the documents anew. What triggers have yet to handle
-//! goes to their [`backlog`](crate::backlog) first.
+//! goes to their [`backlog`](crate::backlog) first. The images of large documents are stored as differences (`bases`).
+
+mod bases;
+mod delta;
+#[cfg(test)]
+mod large_documents_test;
 
 use std::collections::VecDeque;
 
 use bson::{RawDocument, RawDocumentBuf};
 use serde::{Deserialize, Serialize};
 
+use self::bases::Bases;
 use crate::codec::{self, Magic};
 use crate::draft::Draft;
 use crate::keys::{self, Position};
-use crate::kv::{Cursor, Direction, Family, StorageError, StorageResult, View};
+use crate::kv::{Direction, Family, KeyRange, StorageError, StorageResult, View};
 use crate::raw_bson;
 
 /// What happened.
@@ -202,7 +208,7 @@ pub(crate) fn decode(record: &[u8]) -> StorageResult<Change> {
 /// How much of the log is kept. Part of what replicas must agree on: equal on all nodes of a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Retention {
-    /// Most bytes; the newest segment always stays.
+    /// Most bytes, counted with whole images; the newest segment always stays.
     pub bytes_max: u64,
     /// Greatest age of a segment's newest change.
     pub age_ms_max: i64,
@@ -226,11 +232,12 @@ pub(crate) struct ChangeLog {
     /// Segments with an index from here on have changed since they were written.
     first_unsaved: usize,
     bytes: u64,
+    bases: Bases,
 }
 
 impl ChangeLog {
-    pub(crate) fn load(view: &dyn View) -> StorageResult<Self> {
-        let mut log = Self::default();
+    pub(crate) fn load(view: &dyn View, trimmed_to: Position) -> StorageResult<Self> {
+        let mut log = Self { bases: Bases::load(view, trimmed_to)?, ..Self::default() };
         let mut cursor = view.scan(Family::Meta, &keys::segments(), Direction::Forward);
         while cursor.advance()? {
             let start = keys::segment_start(cursor.key())
@@ -243,7 +250,7 @@ impl ChangeLog {
         Ok(log)
     }
 
-    /// Bytes of all changes kept.
+    /// Bytes of all changes kept, counted with whole images.
     pub(crate) fn bytes(&self) -> u64 {
         self.bytes
     }
@@ -256,7 +263,8 @@ impl ChangeLog {
         now_ms: i64,
         change: Vec<u8>,
         retention: Retention,
-    ) {
+        level: u32,
+    ) -> StorageResult<()> {
         let bytes = change.len() as u64;
         match self.segments.back_mut() {
             Some((_, open)) if open.bytes < retention.segment_bytes => {
@@ -268,7 +276,12 @@ impl ChangeLog {
         }
         self.first_unsaved = self.first_unsaved.min(self.segments.len() - 1);
         self.bytes += bytes;
-        draft.put(Family::Changes, keys::change(position), change);
+        let compact = match level >= bases::LEVEL {
+            true => self.bases.compact(draft, (position, now_ms), &change)?,
+            false => None,
+        };
+        draft.put(Family::Changes, keys::change(position), compact.unwrap_or(change));
+        Ok(())
     }
 
     /// The end of the last segment, but for the newest, that has no change after `up_to` or after `until_ms`.
@@ -293,7 +306,7 @@ impl ChangeLog {
             self.first_unsaved = self.first_unsaved.saturating_sub(1);
             self.bytes -= oldest.bytes;
             draft.delete(Family::Meta, keys::segment(start));
-            draft.delete_range(Family::Changes, keys::changes(start, oldest.last.next()));
+            self.bases.trim(draft, start, oldest.last);
         }
     }
 
@@ -352,30 +365,54 @@ pub(crate) fn read(
         return Err(ChangesError::TooOld { oldest: trimmed_to });
     }
     let range = keys::changes(after.next(), Position::MAX);
-    let mut cursor = view.scan(Family::Changes, &range, Direction::Forward);
-    Ok(read_page(&mut *cursor, after, count_max, bytes_max)?)
+    Ok(read_page(view, (Family::Changes, &range), after, count_max, bytes_max)?)
 }
 
-/// Reads changes from a cursor that starts after `after`.
+/// Reads changes from a range that starts after `after`.
 pub(crate) fn read_page(
-    cursor: &mut dyn Cursor,
+    view: &dyn View,
+    (family, range): (Family, &KeyRange),
     after: Position,
     count_max: usize,
     bytes_max: usize,
 ) -> StorageResult<Changes> {
+    let mut cursor = view.scan(family, range, Direction::Forward);
     let (mut read, mut bytes) = (Changes::none_after(after), 0);
     while cursor.advance()? {
-        bytes += cursor.value().len();
+        let record = bases::whole(cursor.value(), |key| view.get(Family::Changes, key))?;
+        bytes += record.len();
         if read.changes.len() >= count_max || (bytes > bytes_max && !read.changes.is_empty()) {
             read.has_more = true;
             break;
         }
-        let position = keys::change_position(cursor.key())
-            .ok_or_else(|| StorageError::corrupt("a change log key has an invalid length"))?;
-        read.changes.push((position, decode(cursor.value())?));
+        let position = position_of(cursor.key())?;
+        read.changes.push((position, decode(&record)?));
         read.next = position;
     }
     Ok(read)
+}
+
+/// The first whole records of `range` as an apply sees them: at most `count_max`, and but for the first at most `bytes_max` bytes.
+pub(crate) fn first_records(
+    draft: &Draft<'_>,
+    range: &KeyRange,
+    count_max: usize,
+    bytes_max: usize,
+) -> StorageResult<Vec<(Position, Vec<u8>)>> {
+    let (mut records, mut bytes) = (Vec::new(), 0);
+    for (key, stored) in draft.first_entries(Family::Changes, range, count_max, bytes_max)? {
+        let record = bases::whole(&stored, |key| draft.get(Family::Changes, key))?.into_owned();
+        bytes += record.len();
+        if bytes > bytes_max && !records.is_empty() {
+            break;
+        }
+        records.push((position_of(&key)?, record));
+    }
+    Ok(records)
+}
+
+fn position_of(key: &[u8]) -> StorageResult<Position> {
+    keys::change_position(key).ok_or_else(|| StorageError::corrupt("a change log key has an invalid length"))
 }
 
 #[cfg(test)]

@@ -34,6 +34,7 @@ pub(crate) enum Magic {
     /// An error with its kind, on its way from apply to the proposer. It is never stored.
     KindedError = 0xd1,
     Backlog = 0xd2,
+    Base = 0xd3,
 }
 
 /// The version of structures that have only one so far.

@@ -10,7 +10,7 @@
 //! | index, unique | `[index u64][field]...` | the encoded `_id` |
 //! | index, history | `[collection u64]...` | see `history/layout.rs` |
 //! | index, backlog | `[collection u64]...` | see `backlog/layout.rs` |
-//! | changes | `[log index u64][op u32]` | the change |
+//! | changes | `[log index u64][op u32]` | the change; see `change_log/bases.rs` |
 //! | meta    | `[kind u8]...` | a versioned record |
 //!
 //! `_id` and fields are in the order-preserving encoding of the `value` module. A unique index leaves
@@ -62,6 +62,8 @@ impl Position {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 enum MetaKind {
+    /// A record of the change log that later ones depend on.
+    Base = b'b',
     /// A collection with its indexes.
     Collection = b'c',
     /// What is added to log indexes to give change positions.
@@ -234,6 +236,16 @@ pub(crate) fn segment(start: Position) -> Vec<u8> {
 /// All segments, oldest first.
 pub(crate) fn segments() -> KeyRange {
     KeyRange::prefix(&[MetaKind::Segment as u8])
+}
+
+/// What is known of the change log's base at `position`.
+pub(crate) fn base(position: Position) -> Vec<u8> {
+    meta(MetaKind::Base, &change(position))
+}
+
+/// All bases, oldest first.
+pub(crate) fn bases() -> KeyRange {
+    KeyRange::prefix(&[MetaKind::Base as u8])
 }
 
 /// The part of a meta key behind its kind as a number.

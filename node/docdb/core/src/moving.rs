@@ -235,4 +235,4 @@ fn log_move(state: &mut State, draft: &mut Draft<'_>, place: &Place, env: &str) 
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

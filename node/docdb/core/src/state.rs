@@ -145,7 +145,7 @@ impl State {
             builds_moved: false,
             is_check_due: false,
             sessions: Sessions::load(view)?,
-            log: ChangeLog::load(view)?,
+            log: ChangeLog::load(view, counters.trimmed_to)?,
             retention,
             partial_apply: PartialApply::load(view)?,
             effects: AppliedEffects::default(),
@@ -280,7 +280,7 @@ impl State {
         self.counters.last_change = position;
         let now_ms = self.counters.clock_ms;
         self.search_allowance = self.search_allowance.saturating_add(change.len() as u64);
-        self.log.append(draft, position, now_ms, change, self.retention);
+        self.log.append(draft, position, now_ms, change, self.retention, self.level)?;
         self.trim_changes(draft, None)
     }
 

@@ -57,8 +57,7 @@ impl Database {
                 return Err(ChangesError::TooOld { oldest: complete_after.min(oldest) });
             }
             let range = layout::between(id, collection, after, oldest);
-            let mut cursor = snapshot.view.scan(FAMILY, &range, Direction::Forward);
-            let page = change_log::read_page(&mut *cursor, after, count_max, bytes_max)?;
+            let page = change_log::read_page(snapshot.view, (FAMILY, &range), after, count_max, bytes_max)?;
             Ok(Changes { next: if page.has_more { page.next } else { oldest }, has_more: true, ..page })
         })
     }

@@ -7,7 +7,7 @@ use super::residence::Status;
 use crate::change_log::{self, Changes, ChangesError};
 use crate::database::Database;
 use crate::keys::{self, Position};
-use crate::kv::{Direction, Family, StorageError};
+use crate::kv::{Family, StorageError};
 use crate::query::Budget;
 use crate::read::Snapshot;
 use crate::state::Counters;
@@ -80,8 +80,7 @@ pub(crate) fn read(
             return Err(ChangesError::TooOld { oldest: history.trimmed_to });
         }
         let range = keys::documents_after(id, &keys::change(after));
-        let mut cursor = view.scan(Family::Docs, &range, Direction::Forward);
-        let mut page = change_log::read_page(&mut *cursor, after, count_max, bytes_max)?;
+        let mut page = change_log::read_page(view, (Family::Docs, &range), after, count_max, bytes_max)?;
         if !page.has_more {
             (page.next, page.has_more) = (residence.since, true);
         }

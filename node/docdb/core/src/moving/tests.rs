@@ -53,7 +53,7 @@ fn prepare(from: &Fixture, to: &Fixture, epoch: u64, mut between: impl FnMut(i32
     unreachable!()
 }
 
-fn relocate(from: &Fixture, to: &Fixture, epoch: u64) {
+pub(crate) fn relocate(from: &Fixture, to: &Fixture, epoch: u64) {
     send(to, epoch, prepare(from, to, epoch, |_| {})).unwrap();
     send(from, epoch, MoveStep::Release).unwrap();
 }

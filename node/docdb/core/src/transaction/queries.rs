@@ -5,12 +5,11 @@
 //! positions on. What is left for the apply are the few changes that were committed meanwhile; are there more than one
 //! apply may look at, it asks the leader to look again.
 
-use crate::change_log::{Change, ChangeKind, ChangesError};
+use crate::change_log::{self, Change, ChangeKind, ChangesError};
 use crate::draft::Draft;
 use crate::error::{Error, ErrorCode, Result};
 use crate::filter::{Filter, FilterContext};
 use crate::keys::{self, Position};
-use crate::kv::Family;
 use crate::limits::{
     TRANSACTION_CHANGE_BYTES_MAX, TRANSACTION_CHANGES_MAX, TRANSACTION_CHANGES_WALKED_MAX, TRANSACTION_MATCHES_MAX,
 };
@@ -126,18 +125,17 @@ pub(crate) fn check(state: &State, draft: &Draft<'_>, env: &str, queries: &[Read
     if from < state.trimmed_to() {
         return Err(too_old().into());
     }
-    let entries = draft.first_entries(
-        Family::Changes,
+    let entries = change_log::first_records(
+        draft,
         &keys::changes(from.next(), Position::MAX),
         TRANSACTION_CHANGES_MAX,
         TRANSACTION_CHANGE_BYTES_MAX,
     )?;
     let mut watch = Watch::of(env, queries)?;
     let mut at = from;
-    for (key, change) in &entries {
-        at = keys::change_position(key).ok_or_else(|| Error::internal("a change log key has an invalid length"))?;
-        let change: Change = crate::change_log::decode(change)?;
-        watch.check(at, &change)?;
+    for (position, record) in &entries {
+        at = *position;
+        watch.check(at, &change_log::decode(record)?)?;
         if watch.matches > TRANSACTION_MATCHES_MAX {
             return Err(replan().into());
         }

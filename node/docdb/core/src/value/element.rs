@@ -58,7 +58,12 @@ pub(crate) fn value<'a>(document: &'a RawDocument, element: &Element<'a>) -> Res
 pub(crate) fn elements(document: &RawDocument) -> Elements<'_> {
     // The length before and the end mark behind the elements have been checked.
     let bytes = document.as_bytes();
-    Elements { rest: bytes.get(4..bytes.len().saturating_sub(1)).unwrap_or_default() }
+    elements_in(bytes.get(4..bytes.len().saturating_sub(1)).unwrap_or_default())
+}
+
+/// Walks over adjacent elements.
+pub(crate) fn elements_in(bytes: &[u8]) -> Elements<'_> {
+    Elements { rest: bytes }
 }
 
 /// See [`elements`].
