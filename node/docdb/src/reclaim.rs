@@ -78,6 +78,8 @@ struct Notes {
     tombstones: BTreeMap<Id, Tombstones>,
     /// For each family, whether it has had no range deletion since it was searched for dead ranges.
     is_surveyed: [bool; 4],
+    /// Where the last trim of the change log ended. Before that key, it has only the few records that later ones depend on.
+    trimmed_to: Vec<u8>,
 }
 
 impl Notes {
@@ -130,8 +132,12 @@ pub(crate) struct Reclaimer {
 impl Reclaimer {
     /// Notes the deletions of a batch that has been written.
     pub(crate) fn written(&self, batch: &WriteBatch) {
-        for (family, _) in &batch.deleted_ranges {
-            self.notes.lock().is_surveyed[*family as usize] = false;
+        for (family, range) in &batch.deleted_ranges {
+            let mut notes = self.notes.lock();
+            notes.is_surveyed[*family as usize] = false;
+            if *family == Family::Changes {
+                notes.trimmed_to.clone_from(&range.end);
+            }
         }
         for family in [Family::Docs, Family::Index] {
             let changes = batch.family(family).iter();
@@ -214,11 +220,18 @@ impl Reclaimer {
             let mut bytes_min = BYTES_MIN[usize::from(is_short)];
             if family == Family::Changes {
                 // A full change log loses a segment with each one that it gains, and those writes compact it anyway.
+                // A compaction rewrites all of it, so with room to spare it must free as much.
                 let size = db.property_int_value_cf(column(db, family)?, "rocksdb.live-sst-files-size");
-                bytes_min = bytes_min.max(size.map_err(engine("read a size"))?.unwrap_or(0) / 4);
+                let size = size.map_err(engine("read a size"))?.unwrap_or(0);
+                bytes_min = bytes_min.max(if is_short { size / 4 } else { size / 2 });
             }
-            for gap in gaps(db, family)? {
-                if stored_bytes(db, family, &gap)? >= bytes_min {
+            for mut gap in gaps(db, family)? {
+                if family == Family::Changes {
+                    gap.end = gap.end.max(self.notes.lock().trimmed_to.clone());
+                }
+                if let Some(spare) = stored_bytes(db, family, &gap)?.checked_sub(bytes_min)
+                    && (family != Family::Changes || live(db, family, &gap, spare, |size| size)? <= spare)
+                {
                     ranges.push((family, gap));
                 }
             }

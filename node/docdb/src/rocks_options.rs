@@ -95,12 +95,17 @@ const ARENA_BLOCK_BYTES: usize = 64 << 10;
 const OPEN_FILES_MAX: i32 = 256;
 /// Documents are read in blocks: larger ones compress better, smaller ones waste less of a point read.
 const BLOCK_BYTES: usize = 8 << 10;
+/// The change log is read in order, so its blocks are larger.
+const CHANGE_BLOCK_BYTES: usize = 32 << 10;
 /// About one false positive in 1,000 files asked. An insert asks every file of level 0 for a key that does not exist, and
 /// what a filter lets through is read from the disk.
 const BLOOM_BITS_PER_KEY: f64 = 15.0;
 /// Files of level 0 that begin a compaction: fewer, larger ones rewrite the level below less often. Point reads ask the
 /// filters of each.
 const COMPACTION_TRIGGER_FILES: i32 = 8;
+/// The same for the change log. Once it is full, each file has a deletion at its front and changes at its end, so a compaction
+/// rewrites all of it.
+const CHANGE_COMPACTION_TRIGGER_FILES: i32 = 16;
 /// Share of a memtable's size that its filter takes, also when it is empty: 64 KiB, some 20 bits for each document of 1 KiB.
 const MEMTABLE_BLOOM_RATIO: f64 = 0.002;
 /// Compaction threads of the process. A database uses one at a time, so its long compaction holds up no other's.
@@ -160,7 +165,7 @@ pub(crate) fn families(shared: &RocksShared) -> Vec<ColumnFamilyDescriptor> {
 fn family_options(family: Family, shared: &RocksShared) -> Options {
     let mut table = BlockBasedOptions::default();
     table.set_block_cache(&shared.cache);
-    table.set_block_size(BLOCK_BYTES);
+    table.set_block_size(if family == Family::Changes { CHANGE_BLOCK_BYTES } else { BLOCK_BYTES });
     table.set_format_version(6);
     // In the cache they are bounded with everything else; pinned, level 0 stays fast.
     table.set_cache_index_and_filter_blocks(true);
@@ -180,6 +185,12 @@ fn family_options(family: Family, shared: &RocksShared) -> Options {
     options.set_max_write_buffer_number(3);
     options.set_target_file_size_base(TABLE_FILE_BYTES);
     options.set_level_zero_file_num_compaction_trigger(COMPACTION_TRIGGER_FILES);
+    if family == Family::Changes {
+        options.set_level_zero_file_num_compaction_trigger(CHANGE_COMPACTION_TRIGGER_FILES);
+        // RocksDB's defaults would leave a compaction only four more files before it slows the writes.
+        options.set_level_zero_slowdown_writes_trigger(2 * CHANGE_COMPACTION_TRIGGER_FILES);
+        options.set_level_zero_stop_writes_trigger(3 * CHANGE_COMPACTION_TRIGGER_FILES);
+    }
     if family == Family::Docs {
         // Every insert asks for a key that does not exist: a filter answers that without walking the memtable.
         options.set_memtable_whole_key_filtering(true);
@@ -192,13 +203,13 @@ fn family_options(family: Family, shared: &RocksShared) -> Options {
     options
 }
 
-/// Files of level 0 are rewritten soon: compressing them (and the log's tables) took a sixth of a node's time under a
-/// load of inserts. The change log is ascending, so its files only move down, and goes from the front: it is never worth
-/// it. Further down lz4 throughout: zstd at the bottom took another tenth, for a disk a third smaller.
+/// For level 0, and for the levels below. Documents leave level 0 soon, and compressing them there would slow inserts. Index
+/// entries compress twice as fast, to a quarter, and the change log has the most bytes, with two nearly equal images of each
+/// update. It is lz4 throughout: zstd at the bottom took a tenth of a node's time, for a disk a third smaller.
 fn compression(family: Family) -> [DBCompressionType; 2] {
     match family {
-        Family::Changes => [DBCompressionType::None; 2],
-        _ => [DBCompressionType::None, DBCompressionType::Lz4],
+        Family::Index | Family::Changes => [DBCompressionType::Lz4; 2],
+        Family::Docs | Family::Meta => [DBCompressionType::None, DBCompressionType::Lz4],
     }
 }
 
@@ -223,6 +234,22 @@ mod tests {
     use rocksdb::{DB, SstFileWriter};
 
     use super::*;
+    use crate::kv::{Store as _, WriteBatch};
+    use crate::rocks::RocksStore;
+
+    #[test]
+    fn changes_and_index_entries_are_compressed_when_first_written() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = RocksStore::open(folder.path(), RocksShared::new(16 << 20, 16 << 20)).unwrap();
+        let mut batch = WriteBatch::default();
+        for family in [Family::Index, Family::Changes] {
+            (0..1000_u32).for_each(|key| batch.put(family, key.to_be_bytes().into(), b"order".repeat(200)));
+        }
+        store.write(&batch).unwrap();
+        store.flush().unwrap();
+        let bytes = store.size_bytes().unwrap().disk_bytes;
+        assert!((1..200_000).contains(&bytes), "2 MB take {bytes} bytes");
+    }
 
     #[test]
     fn the_filter_of_a_large_file_stays_in_the_smallest_cache() {

@@ -81,6 +81,21 @@ fn a_scan_over_tombstones_has_them_removed_from_memory_and_from_files() {
     }
 }
 
+#[test]
+fn trimmed_changes_leave_the_disk_behind_a_record_that_stays() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = open(&dir);
+    for id in 1..=10 {
+        write(&store, Family::Changes, id, &[0], Some(if id == 1 { 10_000 } else { 1 << 20 }));
+    }
+    store.flush().unwrap();
+    let deleted_ranges = vec![(Family::Changes, KeyRange { start: key(1, 1), end: key(10, 0) })];
+    store.write(&WriteBatch { deleted_ranges, ..WriteBatch::default() }).unwrap();
+    reclaim(&store, false);
+    assert_shrinks_to(&store, 2 << 20);
+    assert_eq!(scan(&store, Family::Changes, 1, Direction::Forward).0, 1);
+}
+
 /// A store with 40 MiB of another index below level 0, and `count` tombstones in index 1.
 fn large_store_with_tombstones(dir: &tempfile::TempDir, count: u64) -> RocksStore {
     let store = open(dir);
