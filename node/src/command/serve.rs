@@ -39,7 +39,7 @@ use crate::node::preflight::Misconfigured;
 
 /// Between two attempts at a start that runs out of disk space.
 const START_PAUSE: Duration = Duration::from_secs(5);
-/// On a busy machine, a thread of the lowest priority gets a turn about once a second.
+/// On a busy machine, a thread of the lowest priority waits long for its turn.
 const LOWERED_THREADS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The `serve` command.

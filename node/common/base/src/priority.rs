@@ -1,9 +1,9 @@
 //! Per-thread priorities, so that long or large tasks yield the CPU to short ones.
 //!
-//! Uses the Linux `SCHED_IDLE` policy: such a thread runs only on otherwise idle cores and is preempted immediately. A
-//! nice value is not sufficient. Since Linux 6.6 (EEVDF), a running thread may finish its time slice of a few
-//! milliseconds before a waking thread replaces it, whatever its nice value (measured: twice the p99 latency for other
-//! work). An unprivileged process cannot move a thread out of this policy again.
+//! On Linux, a lowered thread has the policy `SCHED_BATCH` and a higher nice value. It never preempts another thread when it wakes, and
+//! keeps about a seventh of a core that a normal thread wants too. Under `SCHED_IDLE` it would get 0.3%, and so starve beside any busy
+//! program. It also asks for a long time slice, because from Linux 6.12 on a waking thread with a shorter one preempts it at once.
+//! An unprivileged process cannot raise a thread's priority again.
 
 #![allow(unsafe_code)]
 
@@ -17,7 +17,7 @@ const EXIT_POLL: Duration = Duration::from_millis(5);
 /// Waits until all threads of the lowest priority have ended. Returns `false` if `timeout` passes first.
 ///
 /// Call it before the process exits. The thread that ends last frees the memory of the process and closes its files, which
-/// takes ten seconds at that priority on a busy machine.
+/// is slow at that priority on a busy machine.
 pub fn wait_for_lowered_threads(timeout: Duration) -> bool {
     let deadline = Instant::now() + timeout;
     while Thread::all().any(Thread::yields_to_others) {
@@ -33,6 +33,12 @@ pub fn wait_for_lowered_threads(timeout: Duration) -> bool {
 mod os {
     use std::io;
     use std::time::Duration;
+
+    /// It gives a weight of 172 against the 1,024 of a normal thread, and less than that of a function's worker.
+    const NICE_INCREMENT: i32 = 8;
+    const NICE_MAX: i32 = 19;
+    /// Just above the kernel's longest default slice of 3 ms.
+    const SLICE_NANOS: u64 = 3_100_000;
 
     /// Measures the processor time of one thread. Any thread may read it while that one exists.
     #[derive(Clone, Copy)]
@@ -77,15 +83,33 @@ mod os {
             Self(unsafe { libc::syscall(libc::SYS_gettid) } as libc::pid_t)
         }
 
-        /// From now on it has what others leave.
+        /// From now on it gets only a small share of a core that others want.
         pub fn yield_to_others(self) {
             let parameters = libc::sched_param { sched_priority: 0 };
-            // SAFETY: it reads `parameters` and knows threads by number, so that no number is unsound.
-            let outcome = unsafe { libc::sched_setscheduler(self.0, libc::SCHED_IDLE, &raw const parameters) };
-            if outcome != 0 {
+            // SAFETY: it takes numbers and answers with one. The id of the process names its first thread, which is never lowered.
+            let normal = unsafe { libc::getpriority(libc::PRIO_PROCESS, std::process::id()) };
+            let nice = (normal + NICE_INCREMENT).min(NICE_MAX);
+            // SAFETY: they only read `parameters`, and know threads by number, so that no number is unsound.
+            let is_lowered = unsafe {
+                libc::setpriority(libc::PRIO_PROCESS, self.0.unsigned_abs(), nice) == 0
+                    && libc::sched_setscheduler(self.0, libc::SCHED_BATCH, &raw const parameters) == 0
+            };
+            if !is_lowered {
                 let error = io::Error::last_os_error();
                 tracing::warn!(%error, "failed to lower the priority of a thread");
             }
+            let attributes = libc::sched_attr {
+                size: size_of::<libc::sched_attr>() as u32,
+                sched_policy: libc::SCHED_BATCH.unsigned_abs(),
+                sched_flags: 0,
+                sched_nice: nice,
+                sched_priority: 0,
+                sched_runtime: SLICE_NANOS,
+                sched_deadline: 0,
+                sched_period: 0,
+            };
+            // SAFETY: it only reads `attributes`. Where a filter refuses the call, the thread keeps the default slice.
+            unsafe { libc::syscall(libc::SYS_sched_setattr, self.0, &raw const attributes, 0) };
         }
 
         /// The threads of this process; none if `/proc` cannot be read.
@@ -97,7 +121,7 @@ mod os {
         /// Whether it has the lowest priority.
         pub(crate) fn yields_to_others(self) -> bool {
             // SAFETY: it takes a number and answers with one.
-            unsafe { libc::sched_getscheduler(self.0) == libc::SCHED_IDLE }
+            unsafe { libc::sched_getscheduler(self.0) == libc::SCHED_BATCH }
         }
     }
 }
@@ -147,8 +171,38 @@ mod os {
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
     use std::sync::Barrier;
+    use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
     use super::*;
+
+    #[test]
+    fn a_lowered_thread_keeps_a_share_of_a_busy_core() {
+        // SAFETY: an empty set is all zeros, and the calls use only `cores`. The threads below inherit the one core.
+        let pinned = unsafe {
+            let mut cores: libc::cpu_set_t = std::mem::zeroed();
+            libc::CPU_SET(usize::try_from(libc::sched_getcpu()).unwrap(), &mut cores);
+            libc::sched_setaffinity(0, size_of_val(&cores), &raw const cores)
+        };
+        assert_eq!(pinned, 0);
+        let (start, is_over) = (Barrier::new(2), AtomicBool::new(false));
+        let count_steps = |is_lowered: bool| {
+            if is_lowered {
+                Thread::current().yield_to_others();
+            }
+            start.wait();
+            let (time, mut steps) = (CpuTime::start(), 0_u64);
+            while !is_over.load(Relaxed) && time.used() < Duration::from_millis(300) {
+                steps += 1;
+            }
+            is_over.store(true, Relaxed);
+            steps
+        };
+        let (lowered, normal) = std::thread::scope(|scope| {
+            let (lowered, normal) = (scope.spawn(|| count_steps(true)), scope.spawn(|| count_steps(false)));
+            (lowered.join().unwrap(), normal.join().unwrap())
+        });
+        assert!(lowered > normal / 20, "{lowered} steps against {normal}");
+    }
 
     #[test]
     fn an_exit_waits_for_a_lowered_thread() {

@@ -1,7 +1,7 @@
 //! Threads for reads that may run long, so that they delay neither each other nor short requests.
 //!
 //! A scan starts at normal priority, so the many short scans stay fast. A scan that has used its share of the
-//! processor continues at the lowest priority and uses only CPU time that nothing else needs. This is a multilevel feedback queue (Corbató et
+//! processor continues at the lowest priority and keeps only a small share of a busy core. This is a multilevel feedback queue (Corbató et
 //! al., "An experimental time-sharing system", 1962) with two levels and the kernel as its scheduler. An unprivileged
 //! process cannot raise a priority again, so a lowered thread exits when its scan ends.
 
