@@ -5,7 +5,9 @@
 
 #![forbid(unsafe_code)]
 
+mod cursor;
 mod document_cache;
+mod gaps;
 mod reclaim;
 pub mod rocks;
 pub mod rocks_options;

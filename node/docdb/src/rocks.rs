@@ -12,13 +12,13 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use parking_lot::RecursiveRwLock;
 use rocksdb::checkpoint::Checkpoint;
-use rocksdb::{
-    ColumnFamily, DB, DBRawIterator, FlushOptions, ReadOptions, ReadTier, Snapshot, WriteBatch as RocksBatch,
-};
+use rocksdb::{ColumnFamily, DB, FlushOptions, ReadOptions, ReadTier, Snapshot, WriteBatch as RocksBatch};
 
+use crate::cursor::{RocksCursor, Source};
 use crate::document_cache::{DocumentCache, Generation};
+use crate::gaps::{Gaps, GapsView};
 use crate::kv::{Cursor, Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View, WriteBatch};
-use crate::reclaim::{Reclaimer, tombstones_skipped};
+use crate::reclaim::Reclaimer;
 use crate::rocks_options::{self, RocksShared};
 
 /// The file that names the current state folder.
@@ -52,12 +52,13 @@ pub struct RocksStore {
 struct Open {
     db: DB,
     number: u64,
+    gaps: Gaps,
     reclaimer: Reclaimer,
 }
 
 impl Open {
     fn new(db: DB, number: u64) -> Self {
-        Self { db, number, reclaimer: Reclaimer::default() }
+        Self { db, number, gaps: Gaps::default(), reclaimer: Reclaimer::default() }
     }
 }
 
@@ -80,6 +81,12 @@ impl RocksStore {
             shared,
             open: RecursiveRwLock::new(Open::new(db, number)),
         })
+    }
+
+    /// Makes scans step over all tombstones again.
+    #[cfg(test)]
+    pub(crate) fn forget_gaps(&self) {
+        self.open.read().gaps.forget();
     }
 }
 
@@ -115,6 +122,7 @@ struct RocksView<'a> {
     snapshot: Snapshot<'a>,
     documents: &'a DocumentCache,
     generation: Generation,
+    gaps: GapsView<'a>,
     reclaimer: &'a Reclaimer,
 }
 
@@ -173,102 +181,9 @@ impl View for RocksView<'_> {
 
     fn scan<'a>(&'a self, family: Family, range: &KeyRange, direction: Direction) -> Box<dyn Cursor + 'a> {
         count_reads(1);
-        let rows = if range.is_empty() { None } else { column(self.db, family).ok() }
-            .map(|column| self.snapshot.raw_iterator_cf_opt(column, rocks_options::scan_options(range)));
-        Box::new(RocksCursor {
-            rows,
-            direction,
-            started: false,
-            family,
-            range: range.clone(),
-            tombstones: 0,
-            entries: 0,
-            reclaimer: self.reclaimer,
-        })
-    }
-}
-
-struct RocksCursor<'a> {
-    rows: Option<DBRawIterator<'a>>,
-    direction: Direction,
-    started: bool,
-    family: Family,
-    range: KeyRange,
-    /// How many it has stepped over.
-    tombstones: u64,
-    /// How many it has stopped at.
-    entries: u64,
-    reclaimer: &'a Reclaimer,
-}
-
-impl Drop for RocksCursor<'_> {
-    fn drop(&mut self) {
-        if self.tombstones == 0 {
-            return;
-        }
-        let (start, end) = (self.range.start.as_slice(), self.range.end.as_slice());
-        let reached = self.rows.as_ref().and_then(DBRawIterator::key);
-        let walked = match self.direction {
-            Direction::Forward => (start, reached.unwrap_or(end)),
-            Direction::Backward => (reached.unwrap_or(start), end),
-        };
-        self.reclaimer.scanned(self.family, walked, self.tombstones, self.entries);
-    }
-}
-
-impl RocksCursor<'_> {
-    /// Whether the last move reached an entry. Releases the iterator if it did not. `skipped` is the thread's count of
-    /// tombstones before the move.
-    fn settle(&mut self, skipped: u64) -> StorageResult<bool> {
-        self.started = true;
-        self.tombstones += tombstones_skipped() - skipped;
-        if self.rows.as_ref().is_some_and(DBRawIterator::valid) {
-            self.entries += 1;
-            return Ok(true);
-        }
-        let status = self.rows.take().map_or(Ok(()), |rows| rows.status());
-        status.map(|()| false).map_err(engine("scan a range"))
-    }
-}
-
-impl Cursor for RocksCursor<'_> {
-    fn advance(&mut self) -> StorageResult<bool> {
-        let Some(rows) = &mut self.rows else {
-            return Ok(false);
-        };
-        let skipped = tombstones_skipped();
-        match (self.started, self.direction) {
-            (false, Direction::Forward) => rows.seek_to_first(),
-            (false, Direction::Backward) => rows.seek_to_last(),
-            (true, Direction::Forward) => rows.next(),
-            (true, Direction::Backward) => rows.prev(),
-        }
-        self.settle(skipped)
-    }
-
-    fn skip_to(&mut self, range: &KeyRange, direction: Direction) -> StorageResult<bool> {
-        let Some(rows) = &mut self.rows else {
-            return Ok(false);
-        };
-        let skipped = tombstones_skipped();
-        match direction {
-            Direction::Forward => rows.seek(&range.start),
-            Direction::Backward => {
-                rows.seek_for_prev(&range.end);
-                if rows.key() == Some(range.end.as_slice()) {
-                    rows.prev();
-                }
-            }
-        }
-        self.settle(skipped)
-    }
-
-    fn key(&self) -> &[u8] {
-        self.rows.as_ref().filter(|_| self.started).and_then(DBRawIterator::key).unwrap_or_default()
-    }
-
-    fn value(&self) -> &[u8] {
-        self.rows.as_ref().filter(|_| self.started).and_then(DBRawIterator::value).unwrap_or_default()
+        let (snapshot, column) = (&self.snapshot, column(self.db, family).ok());
+        let source = Source { snapshot, family, column, gaps: self.gaps, reclaimer: self.reclaimer };
+        Box::new(RocksCursor::new(source, range, direction))
     }
 }
 
@@ -300,7 +215,7 @@ impl Store for RocksStore {
 
     fn with_view(&self, read: &mut dyn FnMut(&dyn View)) -> StorageResult<()> {
         let open = self.open.read();
-        let generation = self.documents.generation();
+        let (generation, gaps) = (self.documents.generation(), open.gaps.view());
         let snapshot = open.db.snapshot();
         let mut at_snapshot = ReadOptions::default();
         at_snapshot.set_snapshot(&snapshot);
@@ -310,6 +225,7 @@ impl Store for RocksStore {
             snapshot,
             documents: &self.documents,
             generation,
+            gaps,
             reclaimer: &open.reclaimer,
         });
         Ok(())
@@ -340,7 +256,8 @@ impl Store for RocksStore {
             }
         }
         self.documents.write(batch, || {
-            open.db.write_opt(rows, &rocks_options::write_options()).map_err(engine("write a batch"))
+            let write = || open.db.write_opt(rows, &rocks_options::write_options());
+            open.gaps.write(batch, write).map_err(engine("write a batch"))
         })?;
         open.reclaimer.written(batch);
         Ok(())

@@ -41,6 +41,7 @@ fn reclaim(store: &RocksStore, is_short: bool) {
 
 /// The entries that a scan finds, and the tombstones that it steps over.
 fn scan(store: &RocksStore, family: Family, id: u64, direction: Direction) -> (u64, u64) {
+    store.forget_gaps();
     let (before, mut found) = (tombstones_skipped(), 0);
     let scanned = store.with_view(&mut |view| {
         let mut cursor = view.scan(family, &all_of(id), direction);
