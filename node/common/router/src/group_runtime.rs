@@ -3,6 +3,7 @@
 //! This file has the group's state, its leadership and its proposals; `read` and `write` run the operations.
 
 mod lag;
+mod pace;
 mod read;
 mod write;
 
@@ -25,6 +26,7 @@ use yunbase_docdb_core::{Database, limits};
 use yunbase_insight::Recorder;
 
 use self::lag::Lag;
+use self::pace::Pace;
 use crate::confirmations::Confirmations;
 use crate::cursors::Cursors;
 use crate::disk_space::Reserve;
@@ -68,6 +70,7 @@ pub struct GroupRuntime {
     scans: Arc<Scans>,
     confirmations: Confirmations,
     lag: Lag,
+    pub(crate) pace: Pace,
     /// One at a time.
     pattern_writes: Arc<Semaphore>,
     spill: SpillFolder,
@@ -102,6 +105,7 @@ impl GroupRuntime {
             applied,
             confirmations: Confirmations::default(),
             lag: Lag::new(Instant::now()),
+            pace: Pace::default(),
             pattern_writes: Arc::new(Semaphore::new(1)),
             spill,
             recorder,
@@ -150,6 +154,11 @@ impl GroupRuntime {
     /// Where reads run that may take long.
     pub fn scan_threads(&self) -> &ScanThreads {
         &self.scans.threads
+    }
+
+    /// Whether a query on this node has just had to do without an index that is being built.
+    pub(crate) fn is_index_awaited(&self) -> bool {
+        self.scans.is_index_awaited()
     }
 
     /// Whether `env` has open cursors on this node.

@@ -10,6 +10,7 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::policy::names::TRIGGERS;
 use yunbase_docdb_core::command::env_of;
 use yunbase_docdb_core::manage::Management;
+use yunbase_docdb_core::weight::Weight;
 
 use futures::future::BoxFuture;
 use tokio::sync::watch;
@@ -112,8 +113,13 @@ fn broken(group: &GroupRuntime) -> Option<String> {
     (status.role == Role::Stopped).then(|| status.failure.unwrap_or_else(|| "no reason given".to_owned()))
 }
 
-/// Builds indexes for a turn; says whether there is more to do. Steps are short and stand in line with requests, so
-/// a build takes what time these leave.
+/// Until when a command gives way to short writes. A build does not while queries wait for an index, because those may time out.
+fn patient_until(group: &GroupRuntime, weight: Weight) -> Instant {
+    let is_urgent = weight == Weight::Step && group.is_index_awaited();
+    Instant::now() + if is_urgent { Duration::ZERO } else { BUILD_TURN }
+}
+
+/// Builds indexes for a turn; says whether there is more to do.
 async fn build_indexes(group: &GroupRuntime, room: Room, skips_drills: bool) -> bool {
     if let Err(failure) = room.check_index(0) {
         // In a group that has not recorded the cluster's level yet, builds can only wait for room.
@@ -133,7 +139,8 @@ async fn build_indexes(group: &GroupRuntime, room: Room, skips_drills: bool) -> 
     let until = Instant::now() + BUILD_TURN;
     let lines = (0..BUILD_STEPS).map(|_| async {
         loop {
-            let pending = group.database().pending_builds(has_room, now_ms());
+            let are_small = group.pace.gives_way(patient_until(group, Weight::Step));
+            let pending = group.database().pending_build_steps(has_room, are_small, now_ms());
             let pending = pending.map(|mut steps| {
                 steps.retain(|step| !(skips_drills && is_of_drill(step)));
                 steps
@@ -227,6 +234,8 @@ async fn propose(group: &GroupRuntime, what: &str, pending: Result<Vec<Vec<u8>>,
     };
     let mut is_done = !pending.is_empty();
     for command in pending {
+        let weight = Weight::of(&command);
+        let _turn = group.pace.turn(weight, patient_until(group, weight)).await;
         match group.propose(command.into(), Instant::now() + STEP_TIMEOUT).await {
             Attempt::Done(Ok(_)) => {}
             Attempt::Done(Err(failure)) => {

@@ -14,8 +14,9 @@ mod work;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_consensus::GroupId;
 use yunbase_docdb_core::Database;
@@ -34,6 +35,9 @@ const SLOW_IN_A_ROW_MAX: u8 = 3;
 const BRIEF_CPU_MAX: Duration = Duration::from_millis(2);
 /// CPU time at normal priority.
 const MEDIUM_CPU_MAX: Duration = Duration::from_millis(50);
+
+/// For this long after a search has missed an index that is being built, more are expected.
+const INDEX_AWAITED_FOR: Duration = Duration::from_secs(1);
 
 /// These take little memory, and mostly wait for the disk.
 const BRIEF_PLACES: usize = 8;
@@ -54,6 +58,8 @@ pub(crate) struct Scans {
     long: Arc<Places>,
     /// How many of the last plain searches took longer than [`INLINE_TIME_MAX`].
     slow_in_a_row: AtomicU8,
+    /// When a search last scanned or waited because its index was not ready.
+    index_awaited_at: Mutex<Option<Instant>>,
 }
 
 impl Scans {
@@ -76,7 +82,12 @@ impl Scans {
             medium: Places::new(per_core),
             long: Places::new(COSTLY_PLACES),
             slow_in_a_row: 0.into(),
+            index_awaited_at: Mutex::new(None),
         })
+    }
+
+    pub(crate) fn is_index_awaited(&self) -> bool {
+        self.index_awaited_at.lock().is_some_and(|at| at.elapsed() < INDEX_AWAITED_FOR)
     }
 
     /// Whether plain searches must stay off the request threads, until one is quick again.

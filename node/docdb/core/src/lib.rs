@@ -117,6 +117,7 @@ pub mod update;
 pub mod urgency;
 mod validator;
 pub mod value;
+pub mod weight;
 mod work_meter;
 mod write;
 pub mod write_plan;

@@ -37,6 +37,7 @@ use crate::transaction::{self, CheckedTransaction};
 use crate::update::{Update, UpdateContext};
 use crate::validator;
 use crate::value::{check_document, malformed};
+use crate::weight::Weight;
 use crate::write::{encode_id, encoded_id};
 
 /// What the node does next for a write.
@@ -76,6 +77,7 @@ pub struct WritePlan {
     examined: Examined,
     findings: Vec<Finding>,
     documents_examined_max: u64,
+    weight: Weight,
 }
 
 enum Work {
@@ -120,6 +122,7 @@ impl WritePlan {
             examined: Examined::default(),
             findings: Vec::new(),
             documents_examined_max: READ_DOCUMENTS_EXAMINED_MAX,
+            weight: Weight::Other,
         })
     }
 
@@ -180,6 +183,18 @@ impl WritePlan {
             Work::Many { progress, .. } => progress.counts.modified,
             _ => 0,
         }
+    }
+
+    /// Chooses whether the following steps of a write to many documents are small, so that other writes do not wait for them.
+    pub fn take_small_steps(&mut self, are_small: bool) {
+        if let Work::Many { progress, .. } = &mut self.work {
+            progress.take_small_steps(are_small);
+        }
+    }
+
+    /// The weight of the command that `next` gave last.
+    pub fn weight(&self) -> Weight {
+        self.weight
     }
 
     /// Gives up a step that could not be proposed. The next one continues after the last that any attempt has applied.
@@ -268,7 +283,10 @@ impl WritePlan {
             Some(author) => WriteOp::Authored { author: author.clone(), op: Box::new(op) },
             None => op,
         };
-        Ok(Some(Step::Propose(Command { env: self.env.clone(), session: self.session, now_ms, op }.encode()?)))
+        let command = Command { env: self.env.clone(), session: self.session, now_ms, op };
+        let encoded = command.encode()?;
+        self.weight = Weight::of_op(&command.env, &command.op, encoded.len());
+        Ok(Some(Step::Propose(encoded)))
     }
 
     /// The next command without its guard, after a look at what is stored.

@@ -7,6 +7,7 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::advice::Finding;
 use yunbase_docdb_core::op::OpReply;
+use yunbase_docdb_core::weight::Weight;
 use yunbase_docdb_core::{Database, Examined, Step, WritePlan};
 use yunbase_insight::Ran;
 use yunbase_insight::queries::{CostlyQueries, cause_of_write};
@@ -14,7 +15,7 @@ use yunbase_insight::queries::{CostlyQueries, cause_of_write};
 use super::{Attempt, GroupRuntime, WriteRequest, too_late, turn};
 use crate::read_cost::ReadCost;
 use crate::scans::{Job, Profile, Search};
-use crate::{author, conditions, outcome, requester};
+use crate::{author, conditions, outcome, requester, slow_requests};
 
 /// Within this time, a leader whose disk is full hands over to a node that has room. It is shorter than a forwarded attempt.
 const HAND_OVER_TIME: Duration = Duration::from_secs(2);
@@ -65,6 +66,13 @@ impl GroupRuntime {
         }
     }
 
+    /// A write gives way to others only in the first half of its time, or of its function's, so that it can still finish.
+    fn patient_until(&self, deadline: Instant) -> Instant {
+        let now = Instant::now();
+        let of_call = slow_requests::current_call(&self.recorder).and_then(|call| call.timeout);
+        now + deadline.saturating_duration_since(now).min(of_call.unwrap_or(Duration::MAX)) / 2
+    }
+
     async fn take_steps(&self, planner: &mut Planner, has_patterns: bool, deadline: Instant) -> Attempt<OpReply> {
         // Once a step was carried out, a later one that did nothing must not read as "nothing happened".
         let mut has_begun = false;
@@ -75,7 +83,11 @@ impl GroupRuntime {
             }
             _ => Attempt::Done(Err(failure)),
         };
+        let patient_until = self.patient_until(deadline);
         loop {
+            if let Planner::Searching(search) = planner {
+                search.with_job(|lookup| lookup.plan.take_small_steps(self.pace.gives_way(patient_until)));
+            }
             let step = match planner {
                 Planner::Direct(plan) => {
                     plan.advance(&self.database, (self.now_ms)(), &|| false).map_err(Failure::from)
@@ -106,6 +118,7 @@ impl GroupRuntime {
                 }
                 Err(failure) => return refused(failure, has_begun),
             };
+            let paced = self.pace.turn(planner.weight(), patient_until).await;
             // Those of others find at most one of these before them in the log.
             let turn = match has_patterns {
                 true => match turn(self.pattern_writes.clone(), deadline).await {
@@ -118,7 +131,7 @@ impl GroupRuntime {
                 false => None,
             };
             let proposed = self.propose(command.into(), deadline).await;
-            drop(turn);
+            drop((turn, paced));
             let reply = match proposed {
                 Attempt::Done(Ok(reply)) => reply,
                 // A full disk can last, so the write ends with its count unless another leader can continue it.
@@ -170,6 +183,13 @@ impl Planner {
     /// Whether this attempt or an earlier one has written a part of the documents.
     fn has_matched(&self) -> bool {
         matches!(self, Self::Searching(search) if search.with_job(|lookup| lookup.plan.has_matched()))
+    }
+
+    fn weight(&self) -> Weight {
+        match self {
+            Self::Direct(plan) => plan.weight(),
+            Self::Searching(search) => search.with_job(|lookup| lookup.plan.weight()),
+        }
     }
 
     fn is_checking(&self) -> bool {

@@ -97,6 +97,7 @@ impl Signals {
             return Some(Stop::CallEnded);
         }
         let (env, collection, name) = self.awaited.as_ref()?;
+        *self.scans.index_awaited_at.lock() = Some(Instant::now());
         (!self.scans.database.is_building(env, collection, name)).then_some(Stop::Indexed)
     }
 

@@ -15,6 +15,7 @@ use crate::query::Query;
 use crate::read::Snapshot;
 use crate::scan::Scan;
 use crate::session::Seen;
+use crate::weight::SMALL_STEP_DOCUMENTS;
 use crate::write_plan::{Held, query_of, seen};
 
 /// A position among the matches of a write.
@@ -28,6 +29,8 @@ pub(super) struct Walk {
     pub(super) found: Option<VecDeque<Vec<u8>>>,
     /// How many of those a step takes, if fewer than it may.
     step_documents: Option<usize>,
+    /// Other writes are waiting, so the next step takes few documents.
+    is_small: bool,
 }
 
 impl Walk {
@@ -47,6 +50,7 @@ pub(crate) struct ManyProgress {
     /// The check that must pass before the first step.
     check: Option<SharedCheck>,
     has_checked_a_page: bool,
+    are_steps_small: bool,
     walk: Walk,
     /// Encoded `_id`s of the step that was planned last.
     planned: Vec<Vec<u8>>,
@@ -56,6 +60,11 @@ pub(crate) struct ManyProgress {
 impl ManyProgress {
     pub(crate) fn is_checking(&self) -> bool {
         self.has_checked_a_page && self.check.is_some()
+    }
+
+    /// Chooses the size of the following steps.
+    pub(crate) fn take_small_steps(&mut self, are_small: bool) {
+        self.are_steps_small = are_small;
     }
 
     /// Encoded `_id` up to which all matches are written.
@@ -100,6 +109,8 @@ impl ManyProgress {
         if !self.has_passed_check(snapshot, checks, env, held, session)? {
             return Ok(None);
         }
+        // A write that fits into one step stays atomic.
+        self.walk.is_small = self.are_steps_small && !self.walk.done_to.is_empty();
         let (ids, is_last) = next_ids(snapshot, env, held, &mut self.walk)?;
         if has_patterns(target) {
             // One that is not the first ends the step before itself.
@@ -136,7 +147,7 @@ impl ManyProgress {
             }
             Ok(Some(Checked { ids, step_documents })) => {
                 checks.forget(check);
-                self.walk = Walk { is_planned: ids.is_some(), done_to: Vec::new(), found: ids, step_documents };
+                self.walk = Walk { is_planned: ids.is_some(), found: ids, step_documents, ..Walk::default() };
                 self.check = None;
                 Ok(true)
             }
@@ -178,18 +189,19 @@ pub(super) fn next_ids(
             progress.found = (ids.len() <= PLANNED_IDS_MAX).then(|| ids.into());
         }
     }
+    let documents_max = if progress.is_small { SMALL_STEP_DOCUMENTS } else { STEP_DOCUMENTS_MAX };
     if let Some(found) = &mut progress.found {
-        let size = found.len().min(progress.step_documents.unwrap_or(STEP_DOCUMENTS_MAX));
+        let size = found.len().min(documents_max).min(progress.step_documents.unwrap_or(usize::MAX));
         let ids: Vec<_> = found.drain(..size).collect();
         return Ok((ids, found.is_empty()));
     }
     let plan = planner::by_id(collection, &query);
     query.filter.bind(collection)?;
-    walk(Scan::new(snapshot, collection, plan, &query), &query)
+    walk(Scan::new(snapshot, collection, plan, &query), &query, documents_max)
 }
 
 /// The first matches of a scan in `_id` order, as many as one step may touch.
-fn walk(mut scan: Scan<'_>, query: &Query) -> Result<(Vec<Vec<u8>>, bool)> {
+fn walk(mut scan: Scan<'_>, query: &Query, documents_max: usize) -> Result<(Vec<Vec<u8>>, bool)> {
     let mut ids: Vec<Vec<u8>> = Vec::new();
     let (mut bytes, mut is_last) = (0, true);
     // Without a budget, a step must end in time even if nothing matches.
@@ -199,7 +211,7 @@ fn walk(mut scan: Scan<'_>, query: &Query) -> Result<(Vec<Vec<u8>>, bool)> {
     };
     let paused_at = scan.run_part(query, entries, &mut |id, document| {
         bytes += document.as_bytes().len();
-        if ids.len() >= STEP_DOCUMENTS_MAX || (bytes > STEP_BYTES_MAX && !ids.is_empty()) {
+        if ids.len() >= documents_max || (bytes > STEP_BYTES_MAX && !ids.is_empty()) {
             is_last = false;
             return Ok(false);
         }
@@ -209,7 +221,7 @@ fn walk(mut scan: Scan<'_>, query: &Query) -> Result<(Vec<Vec<u8>>, bool)> {
     if let Some(id) = paused_at {
         is_last = false;
         // Applying the step skips this document if it does not match, and records that the write has come this far.
-        if ids.len() < STEP_DOCUMENTS_MAX && ids.last() != Some(&id) {
+        if ids.len() < documents_max && ids.last() != Some(&id) {
             ids.push(id);
         }
     }

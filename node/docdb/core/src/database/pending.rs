@@ -9,6 +9,7 @@ use crate::limits::{EXPIRY_STEPS_MAX, INDEX_STEP_DOCUMENTS_MAX};
 use crate::manage::Management;
 use crate::query::Budget;
 use crate::total::TotalState;
+use crate::weight::SMALL_INDEX_STEP_DOCUMENTS;
 use crate::{expiry, history, manage, owner_index};
 
 impl Database {
@@ -16,8 +17,13 @@ impl Database {
     /// again until there are none. More of them than a build needs are harmless.
     /// Automatic indexes wait unless the disk `has_room`.
     pub fn pending_builds(&self, has_room: bool, now_ms: i64) -> Result<Vec<Vec<u8>>> {
+        self.pending_build_steps(has_room, false, now_ms)
+    }
+
+    /// The same, in steps that may be small so that other writes do not wait for them.
+    pub fn pending_build_steps(&self, has_room: bool, are_small: bool, now_ms: i64) -> Result<Vec<Vec<u8>>> {
         let catalog = self.catalog();
-        let documents_max = INDEX_STEP_DOCUMENTS_MAX as u32;
+        let documents_max = if are_small { SMALL_INDEX_STEP_DOCUMENTS } else { INDEX_STEP_DOCUMENTS_MAX } as u32;
         let mut commands = Vec::new();
         // One at a time, so that an upgrade does not index all collections at once.
         if self.level() >= 1
