@@ -13,7 +13,7 @@ const BYTES_MAX = 83_000;
 /** Members whose names are shortened to save space. None may be stored, sent, quoted, or used by an app or another bundle. */
 const INTERNAL = [
   'cancelTimer', 'credentials', 'deviceId', 'expectMessage', 'failures', 'firstSentAt', 'headerListeners', 'isChecking', 'keyLifeMs',
-  'lastFailure', 'liveness', 'losses', 'onWorkingChange', 'progressListeners', 'remainingMs', 'renewIfDue', 'renewal', 'replacementEnv',
+  'lastFailure', 'liveness', 'losses', 'metOverload', 'onWorkingChange', 'overloads', 'progressListeners', 'remainingMs', 'renewIfDue', 'renewal', 'replacementEnv',
   'retryAfterS', 'signInAnonymously', 'subscribers', 'transport', 'unlessAborted', 'validCredentials', 'wasHidden', 'working',
 ];
 

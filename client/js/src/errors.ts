@@ -17,6 +17,8 @@ export interface Failure extends Error {
   busy?: boolean;
   /** Whether the node is out of service, and refused the request before it had any effect. */
   refused?: boolean;
+  /** Whether the client did not send the request, because the node has just refused one like it. */
+  withheld?: boolean;
   /** Whether the request is known not to have left the phone. */
   unsent?: boolean;
   /** Whether the client abandoned the request because a node is silent. */

@@ -111,7 +111,8 @@ function invoke(session: Session, path: string, event: Event) {
   };
   const fail = (error: unknown) => {
     // A refused attempt has not used the key, so the next one can still be the first.
-    if (asFailure(error).refused) attempts--;
+    const { refused, withheld } = asFailure(error);
+    if (refused || withheld) attempts--;
     throw error;
   };
   const call = (attempt: Attempt) => {

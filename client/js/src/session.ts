@@ -34,7 +34,7 @@ export class Attempt {
   ) {}
 
   send(request: Request): Promise<Response> {
-    return this.transport.send(this.base, this.budget, request);
+    return this.transport.send(this.base, this.budget, request, this.credentials.signInId);
   }
 
   /** Runs another kind of request to this address; see `Liveness.guard`. */

@@ -4,6 +4,7 @@ import { asFailure, failure, type Failure, refusalOf, requestFailure, serverFail
 import { requests, runSlowRequest } from './limiter';
 import { Liveness, probe, type Start } from './liveness';
 import { headerOf, isList, isObject, type Members } from './objects';
+import { Overloads } from './overload';
 import { isCutOff, noteInterruption, pause, trackHiding, untilShown } from './phone';
 import { load, save } from './store';
 
@@ -16,9 +17,9 @@ const SLOW_CHARACTERS_PER_S = 4096;
 const FIRST_PAUSE_MS = 200;
 /** The mean pause after a busy node's first refusal, which means seconds of backlog. It doubles with each refusal. */
 const FIRST_BUSY_PAUSE_MS = 2000;
-/** About 6 seconds of pauses, which outlasts a burst. In a lasting overload, each retry takes time from the calls that are served. */
+/** About 6 seconds of pauses. Each retry takes time from the calls that are served. */
 const BUSY_RETRIES_MAX = 2;
-/** A call fails at once if an overloaded node asks for a longer pause than its retries would take. */
+/** A node that has no retry to grant asks for a longer pause than this, and the call fails at once. */
 const RETRY_AFTER_S_MAX = 10;
 /** The pause after a refusal by a node that is out of service. It grows by this much each time. */
 const REFUSAL_PAUSE_MS = 50;
@@ -52,12 +53,14 @@ export interface Response {
 export class Budget {
   private deadline?: number;
   private wasHidden = trackHiding();
-  private firstSentAt?: number;
+  firstSentAt?: number;
   lastFailure?: Failure;
   /** How many attempts were abandoned because a node was silent. */
   abandoned = 0;
   /** The `Retry-After` of the last response. */
   retryAfterS = 0;
+  /** Whether the last response was a refusal for overload. */
+  metOverload = false;
 
   /** `rounds` is how often each address may be tried. `keyLifeMs` is how long the server recognizes a repetition. */
   constructor(
@@ -118,6 +121,7 @@ export class Transport {
   readonly name: string;
   readonly liveness: Liveness;
   private readonly order: string[];
+  private readonly overloads = new Overloads();
   private next: string;
 
   constructor(readonly urls: string[]) {
@@ -135,7 +139,7 @@ export class Transport {
   async retry<T>(budget: Budget, attempt: (base: string) => Promise<T>): Promise<T> {
     const count = this.order.length;
     let base = this.next;
-    for (let tried = 0, triedHidden = 0, busy = 0, refused = 0, unanswered = 0; ; ) {
+    for (let tried = 0, triedHidden = 0, busy = 0, refused = 0, withheld = 0, unanswered = 0; ; ) {
       const wasHidden = trackHiding();
       try {
         const result = await attempt(base);
@@ -152,6 +156,10 @@ export class Transport {
           continue;
         }
         base = this.avoid(base);
+        if (failed.withheld) {
+          if (++withheld >= count) throw failed;
+          continue;
+        }
         if (failed.code && budget.retryAfterS > RETRY_AFTER_S_MAX) throw failed;
         if (failed.silent) budget.noteAbandoned();
         if (failed.refused) {
@@ -164,7 +172,7 @@ export class Transport {
           if (++triedHidden % count === 0) await untilShown();
           continue;
         }
-        if (failed.busy) {
+        if (failed.busy || (failed.code && budget.metOverload)) {
           // Random, so that the phones that were refused together do not return together.
           const pauseMs = (0.5 + Math.random()) * FIRST_BUSY_PAUSE_MS * 2 ** busy;
           if (++busy > BUSY_RETRIES_MAX || pauseMs >= budget.remainingMs()) throw failed;
@@ -177,7 +185,8 @@ export class Transport {
     }
   }
 
-  send(base: string, budget: Budget, request: Request): Promise<Response> {
+  /** A node refuses some users and serves others, so refusals are remembered for each `user`. */
+  send(base: string, budget: Budget, request: Request, user = ''): Promise<Response> {
     const start: Start<Response> = (resolve, reject, progress) => {
       // A write that is held back here has not been sent, so it can wait for any length of time.
       if (isCutOff()) throw unreachable('interrupted', true);
@@ -193,6 +202,9 @@ export class Transport {
         timeout: request.timeoutMs ?? Math.min(REQUEST_TIMEOUT_MS + 1000 * Math.floor(length / SLOW_CHARACTERS_PER_S), remainingMs),
         success: ({ statusCode, data, header }) => {
           budget.retryAfterS = Number(headerOf(header, 'retry-after'));
+          const overload = headerOf(header, 'x-yunbase-overload');
+          budget.metOverload = !!overload;
+          if (overload) this.overloads.note(user + base, request.path, overload);
           const refusal = refusalOf(header);
           if (refusal) reject(refusal);
           else resolve({ status: statusCode, text: data as string, requestID: headerOf(header, 'x-request-id') });
@@ -206,7 +218,11 @@ export class Transport {
       task?.onHeadersReceived?.(() => progress(true));
       return task;
     };
-    const run = () => this.liveness.guard(base, budget.abandoned, start);
+    const run = () => {
+      // A call that has been sent goes on: the node has granted its retry, or its outcome is still unknown.
+      const refusal = budget.firstSentAt === undefined && this.overloads.refusal(user + base, request.path);
+      return refusal ? Promise.reject(refusal) : this.liveness.guard(base, budget.abandoned, start);
+    };
     return request.timeoutMs ? runSlowRequest(run) : requests.run(run);
   }
 

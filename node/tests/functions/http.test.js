@@ -76,5 +76,5 @@ test("a function's CORS headers are sent unchanged, and the node's only if it se
     credentials,
     { 'access-control-allow-origin': '*', 'access-control-expose-headers': 'x-total' },
   ]) assert.deepEqual(await sent(own), own);
-  assert.deepEqual(await sent({}), { 'access-control-allow-origin': origin, 'access-control-expose-headers': 'x-request-id,x-tcb-trace,x-yunbase-error,x-yunbase-refused,etag,retry-after' });
+  assert.deepEqual(await sent({}), { 'access-control-allow-origin': origin, 'access-control-expose-headers': 'x-request-id,x-tcb-trace,x-yunbase-error,x-yunbase-refused,x-yunbase-overload,etag,retry-after' });
 });

@@ -334,6 +334,11 @@ impl Runner {
         shared.or_else(|| self.pool.shed(is_meant, forecast))
     }
 
+    /// Whether a version that `is_meant` accepts has calls in a long queue of shared workers that is moving.
+    pub fn is_crowded(&self, is_meant: impl Fn(&Version) -> bool) -> bool {
+        self.shared.is_crowded(is_meant)
+    }
+
     /// What occupies most busy instances of a version that `is_meant` accepts, unless running calls do.
     pub fn holder(&self, is_meant: impl Fn(&Version) -> bool) -> Option<Holder> {
         let shared = self.shared.holder(&is_meant);

@@ -7,6 +7,7 @@
 mod processors;
 mod shares;
 mod shedder;
+mod standing;
 
 pub use processors::{Processors, cores};
 pub use shares::{Late, Share, Shares, Work};

@@ -1,10 +1,12 @@
 //! Keeps the queues of an overloaded node short.
 //!
-//! A queue takes a burst up to its own limits. Once it has overflowed, and for as long as more is offered than served, each request
-//! is admitted only if its expected wait is within an allowance that depends on its user. The queue then settles at the length at
-//! which it admits as much as it serves. An empty queue admits everyone, so no capacity is left unused.
+//! A queue takes a burst up to its own limits. Once its delay stands or it has overflowed, and for as long as more is offered than
+//! served, each request is admitted only if its expected wait is within an allowance that depends on its user. The queue then settles
+//! at the length at which it admits as much as it serves. An empty queue admits everyone, so no capacity is left unused.
 
 use std::time::{Duration, Instant};
+
+use crate::standing::Standing;
 
 /// An overload ends after this time without a refusal. It spans the pauses between a client's retries.
 const OVERLOAD_ENDS_AFTER: Duration = Duration::from_secs(5);
@@ -19,6 +21,7 @@ pub struct Shedder {
     served: f64,
     updated: Option<Instant>,
     overloaded_until: Option<Instant>,
+    standing: Standing,
 }
 
 /// What a request would meet in the queues on its way.
@@ -47,7 +50,7 @@ impl Shedder {
         self.updated = Some(now.max(last));
     }
 
-    fn has_overflowed(&self, now: Instant) -> bool {
+    fn is_in_overload(&self, now: Instant) -> bool {
         self.overloaded_until.is_some_and(|until| now < until)
     }
 
@@ -61,6 +64,7 @@ impl Shedder {
     pub fn served(&mut self, now: Instant) {
         self.update(now);
         self.served += 1.0;
+        self.standing.served();
     }
 
     /// A request has been refused because of this queue, which begins or prolongs an overload.
@@ -69,14 +73,20 @@ impl Shedder {
         self.begin_overload(now);
     }
 
-    /// The queue is longer than a burst explains.
-    pub fn begin_overload(&mut self, now: Instant) {
+    /// Notes the length of the queue when a request arrives, and begins an overload if its delay stands.
+    pub fn observe(&mut self, waiting: usize, now: Instant) {
+        if self.standing.observe(waiting, now) {
+            self.begin_overload(now);
+        }
+    }
+
+    fn begin_overload(&mut self, now: Instant) {
         self.overloaded_until = Some(now + OVERLOAD_ENDS_AFTER);
     }
 
     /// A request has been refused because of all its queues together, which only prolongs an overload.
     pub fn refused(&mut self, now: Instant) {
-        if self.has_overflowed(now) {
+        if self.is_in_overload(now) {
             self.overflowed(now);
         }
     }
@@ -99,7 +109,7 @@ impl Forecast {
         queue.update(now);
         self.wait_s += waiting as f64 / queue.served.max(SERVED_PER_SECOND_MIN);
         // A backlog that shrinks by itself, as after an election, is no overload.
-        self.is_overloaded |= queue.has_overflowed(now) && queue.offered > queue.served;
+        self.is_overloaded |= queue.is_in_overload(now) && queue.offered > queue.served;
         self
     }
 
@@ -110,6 +120,7 @@ impl Forecast {
 
     /// Adds the last queue, which is the function's own, and counts a refusal there.
     pub fn judge(self, own: &mut Shedder, waiting: usize, now: Instant) -> Option<Bottleneck> {
+        own.observe(waiting, now);
         let total = self.behind(own, waiting, now);
         if !total.is_refused() {
             None

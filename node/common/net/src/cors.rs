@@ -48,6 +48,7 @@ fn layer(allows: impl Fn(&HeaderValue) -> bool + Clone + Send + Sync + 'static) 
             HeaderName::from_static("x-tcb-trace"),
             HeaderName::from_static("x-yunbase-error"),
             HeaderName::from_static(crate::relay::REFUSED),
+            HeaderName::from_static("x-yunbase-overload"),
             header::ETAG,
             header::RETRY_AFTER,
         ])
@@ -117,7 +118,7 @@ mod tests {
         assert_eq!(headers["access-control-allow-origin"], "null");
         assert_eq!(
             headers["access-control-expose-headers"],
-            "x-request-id,x-tcb-trace,x-yunbase-error,x-yunbase-refused,etag,retry-after"
+            "x-request-id,x-tcb-trace,x-yunbase-error,x-yunbase-refused,x-yunbase-overload,etag,retry-after"
         );
         assert!(headers["vary"].to_str().unwrap().contains("origin"));
     }

@@ -41,7 +41,7 @@ pub(crate) const CALL_MAX: Duration = Duration::from_secs(TIMEOUT_S_MAX as u64 +
 /// Makes a call run once, even if any client repeats it with the same value.
 const IDEMPOTENCY_KEY: &str = "idempotency-key";
 /// Numbers the attempts that a client makes with one key, from 1.
-const ATTEMPT: &str = "x-yunbase-attempt";
+pub(crate) const ATTEMPT: &str = "x-yunbase-attempt";
 
 /// Whether an action is about functions.
 pub(super) fn is_action(name: &str) -> bool {

@@ -6,13 +6,15 @@
 
 mod claim;
 mod entrance;
+mod lines;
 mod refusal;
+mod retries;
 
 use std::future::poll_fn;
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::sync::{Arc, OnceLock};
 use std::task::Poll;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use axum::body::Body;
 use axum::extract::Request;
@@ -31,12 +33,19 @@ use self::claim::{Claim, Protocol};
 use self::entrance::{Entrance, JUDGE_AGAIN_AFTER, Sender};
 pub(crate) use self::refusal::is_refusal;
 pub use self::refusal::{Refusals, refuse_unserved};
-use crate::{GatewayState, functions};
+use crate::GatewayState;
 
-/// The mean first pause of the Mini Program client.
+/// The mean first pause of the Mini Program client. It grants a retry.
 const RETRY_AFTER_S: &str = "2";
-/// For a user whom a lasting overload keeps out. That client then does not retry, which would only take time from admitted users.
+/// That client does not retry after so long a pause.
 const RETRY_MUCH_LATER_S: &str = "30";
+/// Tells that client which of the user's calls to fail by itself, and for about how many seconds. The pause is short, because
+/// most users are refused when an overload begins, and the node would idle until they return.
+const OVERLOAD: &str = "x-yunbase-overload";
+const PAUSE_FOR_NODE: &str = "node=2";
+const PAUSE_FOR_FUNCTION: &str = "function=2";
+/// How often calls that are held for crowded workers are tried again.
+const HELD_PAUSE: Duration = Duration::from_millis(2);
 /// A round is repeated while this many tasks wait in the runtime's global queue, which has those that other threads have woken.
 const GLOBAL_TASKS_MAX: usize = 16;
 const ROUND_REPEATS_MAX: usize = 8;
@@ -64,7 +73,14 @@ pub struct Control {
     node: Overload,
     runtime: Handle,
     /// While it has waiting requests, one task runs [`Self::release`]. Taken before the locks of the function queues.
-    entrance: Mutex<Entrance<oneshot::Sender<()>>>,
+    entrance: Mutex<Entrance<Waiter>>,
+}
+
+/// A request in the entrance.
+struct Waiter {
+    waker: oneshot::Sender<()>,
+    /// The environment and the function of a call.
+    callee: Option<(String, String)>,
 }
 
 /// One request. It is also an extension of those whose function is not known from the path and the token.
@@ -76,7 +92,14 @@ struct Ticket {
     /// Empty if unknown.
     env: String,
     /// Set by a refusal.
-    retry_after_s: OnceLock<&'static str>,
+    advice: OnceLock<Advice>,
+}
+
+/// What a refused client is told.
+#[derive(Clone, Copy)]
+struct Advice {
+    bottleneck: Bottleneck,
+    may_retry: bool,
 }
 
 /// Counts a request until its response begins or its client disconnects.
@@ -86,8 +109,8 @@ impl Overload {
     /// Call it on the runtime that serves requests.
     pub fn start(self) -> Arc<Control> {
         let runtime = Handle::current();
-        let waiting_max = self.state.limits.requests_in_flight_max.max(Limits::default().requests_in_flight_max);
-        let entrance = Mutex::new(Entrance::new(runtime.metrics().num_workers(), waiting_max));
+        let requests_max = self.state.limits.requests_in_flight_max.max(Limits::default().requests_in_flight_max);
+        let entrance = Mutex::new(Entrance::new(runtime.metrics().num_workers(), requests_max));
         Arc::new(Control { node: self, runtime, entrance })
     }
 }
@@ -110,9 +133,9 @@ impl Control {
         let (mut parts, mut body) = request.into_parts();
         let start = claim::start_of_body(protocol, &mut body).await;
         let claim = Claim::of(&self.node.state, protocol, &parts, &start);
-        let ticket = Arc::new(self.clone().ticket(protocol, claim));
-        let function = claim::function_of(&parts).filter(|_| !ticket.env.is_empty());
+        let function = claim::function_of(&parts).filter(|_| !claim.env.is_empty());
         let is_judged = function.is_some();
+        let ticket = Arc::new(self.clone().ticket(protocol, claim, function));
         let _entered = match ticket.enter(function).await {
             Ok(entered) => entered,
             Err(bottleneck) => return Box::pin(ticket.refusal(&parts, body, bottleneck)).await,
@@ -121,7 +144,7 @@ impl Control {
             parts.extensions.insert(ticket.clone());
         }
         let mut response = next.run(Request::from_parts(parts, body)).await;
-        if !ticket.add_retry_after(&mut response) {
+        if !ticket.add_advice(&mut response) {
             self.entrance.lock().served(ticket.sender, Instant::now());
         }
         response
@@ -133,22 +156,31 @@ impl Control {
         hasher.finish()
     }
 
-    fn ticket(self: Arc<Self>, protocol: Protocol, claim: Claim<'_>) -> Ticket {
+    fn ticket(self: Arc<Self>, protocol: Protocol, claim: Claim<'_>, function: Option<&str>) -> Ticket {
         let sender = Sender {
             queue: self.hash((!claim.has_priority).then_some(&claim.env)),
             user: self.hash((claim.user, claim.has_priority)),
             has_priority: claim.has_priority,
+            function: function.filter(|_| !claim.has_priority).map(|function| self.hash(function)),
         };
         let unix_ms = self.node.state.clock.now_unix_ms().unsigned_abs();
         let allowance = self.entrance.lock().allowance(sender, unix_ms);
-        Ticket { control: self, protocol, sender, allowance, env: claim.env, retry_after_s: OnceLock::new() }
+        Ticket { control: self, protocol, sender, allowance, env: claim.env, advice: OnceLock::new() }
+    }
+
+    fn is_held(&self, waiter: &Waiter) -> bool {
+        let call = self.node.state.functions.as_ref().zip(waiter.callee.as_ref());
+        call.is_some_and(|(door, (env, function))| door.calls.is_crowded(env, function))
     }
 
     /// Starts a batch of requests in each round of the scheduler, until none waits.
     async fn release(self: Arc<Self>) {
-        let mut has_more = true;
+        let (mut has_more, mut are_held) = (true, false);
         while has_more {
             let began = Instant::now();
+            if are_held {
+                tokio::time::sleep(HELD_PAUSE).await;
+            }
             for _ in 0..ROUND_REPEATS_MAX {
                 round().await;
                 if self.runtime.metrics().global_queue_depth() < GLOBAL_TASKS_MAX {
@@ -156,9 +188,11 @@ impl Control {
                 }
             }
             let mut entrance = self.entrance.lock();
-            for waker in entrance.next_batch(began.elapsed()) {
+            let batch = entrance.next_batch(began.elapsed(), |waiter| self.is_held(waiter));
+            are_held = batch.is_empty();
+            for waiter in batch {
                 // A request whose client has disconnected never starts.
-                let _ = waker.send(());
+                let _ = waiter.waker.send(());
             }
             has_more = entrance.waiting() > 0;
         }
@@ -201,7 +235,7 @@ impl Ticket {
             entrance.enter(self.sender, arrived, || {
                 let (waker, woken) = oneshot::channel();
                 turn = Some(woken);
-                waker
+                Waiter { waker, callee: function.map(|function| (self.env.clone(), function.to_owned())) }
             });
             if entrance.waiting() == 1 {
                 control.runtime.spawn(control.clone().release());
@@ -220,9 +254,9 @@ impl Ticket {
 
     fn refuse(&self, parts: &Parts, bottleneck: Bottleneck, env: &str, function: &str) -> Failure {
         let Control { node, entrance, .. } = &*self.control;
-        let is_lasting = node.refusals.count(&node.state, bottleneck, env, function);
-        let is_kept_out = is_lasting && functions::is_first_attempt(parts) && !entrance.lock().is_active(self.sender);
-        self.retry_after_s.get_or_init(|| if is_kept_out { RETRY_MUCH_LATER_S } else { RETRY_AFTER_S });
+        node.refusals.count(&node.state, bottleneck, env, function);
+        let may_retry = entrance.lock().grants_retry(self.sender, claim::is_repetition(parts));
+        self.advice.get_or_init(|| Advice { bottleneck, may_retry });
         let mut failure = refusal::failure(self.protocol, parts, bottleneck);
         if bottleneck == Bottleneck::Function {
             (node.explain)(env, function, &mut failure.message);
@@ -231,11 +265,18 @@ impl Ticket {
     }
 
     /// Returns whether the request was refused.
-    fn add_retry_after(&self, response: &mut Response) -> bool {
-        let Some(seconds) = self.retry_after_s.get().copied() else {
+    fn add_advice(&self, response: &mut Response) -> bool {
+        let Some(&Advice { bottleneck, may_retry }) = self.advice.get() else {
             return false;
         };
-        response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static(seconds));
+        let seconds = if may_retry { RETRY_AFTER_S } else { RETRY_MUCH_LATER_S };
+        let pause = match bottleneck {
+            Bottleneck::Node => PAUSE_FOR_NODE,
+            Bottleneck::Function => PAUSE_FOR_FUNCTION,
+        };
+        let headers = response.headers_mut();
+        headers.insert(header::RETRY_AFTER, HeaderValue::from_static(seconds));
+        headers.insert(OVERLOAD, HeaderValue::from_static(pause));
         true
     }
 
@@ -246,7 +287,7 @@ impl Ticket {
         let function = claim::function_of(parts).unwrap_or_default();
         let failure = self.refuse(parts, bottleneck, &self.env, function);
         let mut response = refusal::respond(&node.state, self.protocol, parts, &self.env, failure);
-        self.add_retry_after(&mut response);
+        self.add_advice(&mut response);
         let headers = response.headers_mut();
         // The idle connections of refused phones must not keep a payment notice from connecting.
         if parts.version <= Version::HTTP_11 && (node.lacks_connections)() {

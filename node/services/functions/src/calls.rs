@@ -510,6 +510,11 @@ impl CallFunctions for Calls {
         runner.shed(function, |version| version.id.starts_with(&prefix), forecast)
     }
 
+    fn is_crowded(&self, env: &str, function: &str) -> bool {
+        let (prefix, runner) = (worker_prefix(env, function), self.0.engine.started());
+        runner.is_some_and(|runner| runner.is_crowded(|version| version.id.starts_with(&prefix)))
+    }
+
     fn retire<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, Result<Effect, Failure>> {
         Box::pin(self.retire_id(call))
     }

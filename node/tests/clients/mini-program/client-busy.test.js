@@ -15,6 +15,7 @@ before(async () => {
   await createEnv();
   await deploy({
     one: 'async () => 1',
+    two: 'async () => 2',
     throws: `async () => { throw Object.assign(new Error('refused'), { code: '${NO_WORKER}' }) }`,
     endless: "async () => { const cloud = require('wx-server-sdk'); cloud.init(); return cloud.callFunction({ name: 'endless' }) }",
   }, { concurrency: 16, timeout: 50 });
@@ -74,6 +75,41 @@ test('a call fails at once if the node asks for a long pause, and the next one t
   await fails(call(), -501004);
   assert.equal((await call()).result, 1);
   assert.deepEqual([sent().length, pauses], [2, []]);
+});
+
+test('after a refusal, such calls fail without a request until the pause has ended', async () => {
+  for (const [overload, other] of [['function=600', 2], ['node=600', -501004]]) {
+    const { proxies, advance, call, sent } = await start();
+    Object.assign(proxies[0], { refusals: [NO_WORKER], retryAfterS: 30, overload });
+    await fails(call(), -501004);
+    for (let count = 0; count < 10; count++) await fails(call(), -501004, /was not sent/);
+    assert.equal(sent().length, 1);
+    assert.equal(await call('two').then(({ result }) => result, ({ errCode }) => errCode), other);
+    advance(900_000);
+    assert.equal((await call()).result, 1);
+  }
+});
+
+test('a remembered refusal stops neither a granted retry nor a call to another address', async () => {
+  const single = await start();
+  Object.assign(single.proxies[0], { refusals: [NO_WORKER], overload: 'node=600' });
+  assert.equal((await single.call()).result, 1);
+
+  const { proxies, advance, call, attempts } = await start(2);
+  Object.assign(proxies[0], { refusals: [NO_WORKER], retryAfterS: 30, overload: 'node=6000' });
+  Object.assign(proxies[1], { refusals: [NO_WORKER], retryAfterS: 30, overload: 'node=1' });
+  await fails(call(), -501004);
+  await fails(call(), -501004);
+  advance(1500);
+  assert.equal((await call()).result, 1);
+  assert.deepEqual(attempts(), ['1.1', '2.1', '3.1']);
+});
+
+test('a refused query pauses as long as a refused call, and is repeated only twice', async () => {
+  const { cloud, proxies, pauses, sent } = await start();
+  Object.assign(proxies[0], { refusals: Array(9).fill(TOO_MANY), overload: 'node=2' });
+  await fails(cloud.database().collection('goods').get(), -501004);
+  assert.deepEqual([sent().length, pauses.filter((ms) => ms >= 1000).length], [3, 2]);
 });
 
 test('a call keeps its key once an attempt may have run', async () => {

@@ -15,6 +15,8 @@ async function createProxy(target) {
     refusals: [],
     /** The `Retry-After` of those refusals. */
     retryAfterS: 2,
+    /** @type {string | undefined} Their `X-Yunbase-Overload`, which release 0.6.0 does not send. */
+    overload: undefined,
     /** @type {(() => unknown) | undefined} Called when a request is refused. */
     onRefusal: undefined,
     /** @type {RegExp | undefined} The next request whose path or body matches is forwarded, but its response is lost. */
@@ -47,6 +49,7 @@ async function createProxy(target) {
     const code = proxy.refusals.shift();
     if (code) {
       proxy.onRefusal?.();
+      if (proxy.overload) response.setHeader('x-yunbase-overload', proxy.overload);
       return void response.writeHead(429, { 'retry-after': String(proxy.retryAfterS) }).end(JSON.stringify({ code, message: 'try again later' }));
     }
     const summary = `${request.url} ${body.subarray(0, 1000)}`;

@@ -32,7 +32,12 @@ const FUNCTION_MIB_MAX: u32 = 512;
 /// Bounds of one lane's queue, nested calls included. Its expected wait or `queue_max` usually ends admission earlier.
 const WAITING_MAX: usize = 8192;
 const WAITING_BYTES_MAX: usize = 64 << 20;
-/// A lane gets a further worker when a call has waited this long, a core is idle, and its newest worker has had time to warm up.
+/// With this many waiting calls a lane is crowded, and the gateway holds further ones, so that a burst does not overflow it.
+const CROWDED_CALLS: usize = 512;
+/// A lane whose first call has waited longer is slow or stalled. Holding its calls would only delay those of other functions.
+const CROWDED_WAIT_MAX: Duration = Duration::from_secs(2);
+/// A lane gets a further worker when a call has waited this long or it is half crowded, a core is idle, and its newest worker has had
+/// time to warm up.
 const GROW_AFTER: Duration = Duration::from_millis(250);
 const WARM_AFTER: Duration = Duration::from_secs(10);
 const SWEEP_EVERY: Duration = Duration::from_millis(250);
@@ -348,15 +353,16 @@ impl Shared {
             lane.backlog.forget_idle(now);
             if let Some(first) = lane.waiting.front() {
                 let (workers, newest) = (lane.open.len(), lane.open.last().copied());
-                queued.push((id.clone(), now - first.job.queued, workers, newest));
+                let is_behind = now - first.job.queued >= GROW_AFTER || lane.waiting.len() >= CROWDED_CALLS / 2;
+                queued.push((id.clone(), is_behind, workers, newest));
             }
             !lane.waiting.is_empty() || !lane.open.is_empty()
         });
-        for (id, waited, workers, newest) in queued {
+        for (id, is_behind, workers, newest) in queued {
             let newest = newest.and_then(|number| state.workers.get(&number));
             let is_warm = newest.is_some_and(|worker| now - worker.since >= WARM_AFTER);
             let would_help = is_warm
-                && waited >= GROW_AFTER
+                && is_behind
                 && workers < yunbase_load::cores()
                 && state.processors.idle_cores().is_some_and(|idle| idle >= 1.0);
             if workers == 0 || would_help {
@@ -408,6 +414,15 @@ impl Shared {
         let State { lanes, excluded, .. } = &mut *state;
         let is_served = |version: &Version| is_meant(version) && !excluded.contains_key(&version.id);
         lanes.values_mut().find_map(|lane| lane.backlog.shed(&lane.waiting, function, is_served, forecast))
+    }
+
+    pub(super) fn is_crowded(&self, is_meant: impl Fn(&Version) -> bool) -> bool {
+        let state = self.state.lock();
+        state.lanes.values().any(|lane| {
+            lane.waiting.len() >= CROWDED_CALLS
+                && lane.oldest().is_some_and(|queued| queued.elapsed() < CROWDED_WAIT_MAX)
+                && lane.waiting.iter().any(|entry| is_meant(&entry.version))
+        })
     }
 
     pub(super) fn holder(&self, is_meant: impl Fn(&Version) -> bool) -> Option<Holder> {

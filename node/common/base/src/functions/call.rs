@@ -168,6 +168,11 @@ pub trait CallFunctions: Send + Sync + 'static {
     fn shed(&self, _env: &str, _function: &str, _forecast: Forecast) -> Option<Bottleneck> {
         None
     }
+
+    /// Whether further calls of a function should wait in the gateway, because its workers have enough to do for now.
+    fn is_crowded(&self, _env: &str, _function: &str) -> bool {
+        false
+    }
 }
 
 /// How a call reached the node.

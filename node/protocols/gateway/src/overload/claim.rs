@@ -14,8 +14,8 @@ use yunbase_auth::publishable;
 use yunbase_net::head;
 use yunbase_proxy::headers::CREDENTIALS;
 
-use crate::functions::address_of;
 use crate::functions::http_access::ROOT;
+use crate::functions::{ATTEMPT, address_of};
 use crate::{GatewayState, bearer, storage, streams};
 
 /// A request whose body begins later is ranked by its address.
@@ -108,6 +108,11 @@ impl<'a> Claim<'a> {
 /// The function that the path names.
 pub(super) fn function_of(parts: &Parts) -> Option<&str> {
     parts.uri.path().strip_prefix("/v1/functions/")?.split('/').next()
+}
+
+/// Whether the client says that it has sent this call or write before.
+pub(super) fn is_repetition(Parts { headers, .. }: &Parts) -> bool {
+    headers.contains_key("x-yunbase-age") || headers.get(ATTEMPT).is_some_and(|attempt| attempt != "1")
 }
 
 /// The first piece of a body that has the token. It also stays in `body`.

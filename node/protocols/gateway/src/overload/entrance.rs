@@ -3,35 +3,39 @@
 //!
 //! Only a batch of requests starts in each round of the scheduler. Requests in progress therefore go first, and a backlog forms here,
 //! where it can be measured. Rounds are short while the threads have time, so nothing waits here for a slow function, a scan or an election.
+//! Calls also wait here while their shared workers are crowded, because here a request costs little more than its connection.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use yunbase_load::{Bottleneck, Forecast, Shedder};
 
+use super::lines::{Lines, Place};
+use super::retries::{Refused, RetryBudget};
+
 /// For each thread: with fewer requests in progress, a new one does not wait for a round.
 const UNQUEUED_MAX: usize = 64;
 /// For each thread: the requests that start in one round.
 const BATCH: usize = 8;
-/// A batch grows by one for this many waiting requests, so that work which does not pass here cannot starve them.
+/// A batch grows by one for this many waiting requests, up to a limit, so that work which does not pass here cannot starve them.
 const WAITING_PER_EXTRA: usize = 128;
+const EXTRA_MAX: usize = 32;
 /// A queue overflows at this wait, well before clients give up at 15 s.
 const WAIT_MAX: Duration = Duration::from_secs(8);
-/// An overload also begins when both the wait and the number of requests exceed these. Phones that wait for each answer, as in a sale,
-/// slow down by themselves, so the wait alone proves nothing.
-const BURST_MAX: (Duration, usize) = (Duration::from_secs(2), 1536);
+/// For each thread: the queues together overflow at this length, which is more than a thread serves in a second.
+const WAITING_MAX: usize = 16_384;
 /// The rest of a longer round does not count as waiting: the process was paused.
 const ROUND_MAX: Duration = Duration::from_millis(250);
 /// The waits that an overloaded node allows the last and the first of its users.
-const ALLOWED_MIN_S: f64 = 0.2;
-const ALLOWED_MAX_S: f64 = 0.7;
+const ALLOWED_MIN_S: f64 = 0.1;
+const ALLOWED_MAX_S: f64 = 0.4;
 /// A user who was just served may wait this much longer, so that the jitter of a queue does not interrupt a purchase.
 const ACTIVE_EXTRA_S: f64 = 0.2;
 /// Served users are remembered for one or two such periods, up to this many in each.
 const ACTIVE_PERIOD: Duration = Duration::from_secs(3);
 const ACTIVE_MAX: usize = 50_000;
 /// A request that has waited longer was queued as part of a burst. It is judged again, in case that has become an overload.
-pub(super) const JUDGE_AGAIN_AFTER: Duration = Duration::from_millis(1500);
+pub(super) const JUDGE_AGAIN_AFTER: Duration = Duration::from_secs(1);
 /// In this time each user moves from the first rank to the last and back. A purchase takes a small part of it.
 const ROTATION_MS: u64 = 240_000;
 /// WeChat allows a phone this many requests at a time. A user with more loses rank, and is last with three times as many.
@@ -45,18 +49,21 @@ pub(super) struct Sender {
     /// A salted hash.
     pub(super) user: u64,
     pub(super) has_priority: bool,
+    /// A hash of the function, if it is a call that may be held.
+    pub(super) function: Option<u64>,
 }
 
 struct Queue<T> {
-    /// Each with [`Entrance::elapsed`] at its arrival.
-    waiting: VecDeque<(Duration, T)>,
+    /// Their clock is [`Entrance::elapsed`].
+    waiting: Lines<T>,
     shedder: Shedder,
 }
 
 /// `T` wakes a waiting request.
 pub(super) struct Entrance<T> {
     threads: usize,
-    waiting_max: usize,
+    /// How many requests the node has in progress at most.
+    requests_max: usize,
     /// At most one for each environment, and two more.
     queues: HashMap<u64, Queue<T>>,
     /// The queues that are not empty.
@@ -70,13 +77,14 @@ pub(super) struct Entrance<T> {
     period_ends: Option<Instant>,
     /// The total duration of all rounds.
     elapsed: Duration,
+    retries: RetryBudget,
 }
 
 impl<T> Entrance<T> {
-    pub(super) fn new(threads: usize, waiting_max: usize) -> Self {
+    pub(super) fn new(threads: usize, requests_max: usize) -> Self {
         Self {
             threads,
-            waiting_max,
+            requests_max,
             queues: HashMap::new(),
             turns: VecDeque::new(),
             waiting: 0,
@@ -85,6 +93,7 @@ impl<T> Entrance<T> {
             active: Default::default(),
             period_ends: None,
             elapsed: Duration::ZERO,
+            retries: RetryBudget::default(),
         }
     }
 
@@ -92,9 +101,7 @@ impl<T> Entrance<T> {
         if !self.queues.contains_key(&sender.queue) {
             self.queues.retain(|_, queue| !queue.waiting.is_empty() || !queue.shedder.is_idle(now));
         }
-        self.queues
-            .entry(sender.queue)
-            .or_insert_with(|| Queue { waiting: VecDeque::new(), shedder: Shedder::default() })
+        self.queues.entry(sender.queue).or_insert_with(|| Queue { waiting: Lines::new(), shedder: Shedder::default() })
     }
 
     /// How long a request may wait in an overload. It follows the wall clock, so that all nodes prefer the same users.
@@ -106,18 +113,31 @@ impl<T> Entrance<T> {
         let phase = (sender.user.wrapping_add(unix_ms) % ROTATION_MS) as f64 / ROTATION_MS as f64;
         let excess = requests.saturating_sub(USER_REQUESTS) as f64 / (2 * USER_REQUESTS) as f64;
         // The others' allowances begin a little higher, so that a queue which only floods fill admits all of them.
-        let rank = (0.9 * (2.0 * phase - 1.0).abs() + excess).min(1.0);
+        let rank = (0.8 * (2.0 * phase - 1.0).abs() + excess).min(1.0);
         let extra_s = if self.is_active(sender) { ACTIVE_EXTRA_S * (1.0 - excess).max(0.0) } else { 0.0 };
         Forecast::new(ALLOWED_MAX_S - rank * (ALLOWED_MAX_S - ALLOWED_MIN_S) + extra_s)
     }
 
     /// Whether the user was served in the last few seconds.
-    pub(super) fn is_active(&self, sender: Sender) -> bool {
+    fn is_active(&self, sender: Sender) -> bool {
         self.active.iter().any(|users| users.contains(&sender.user))
+    }
+
+    /// Whether the client of a refused request is to retry it. `is_repetition`: an earlier attempt may have taken effect.
+    pub(super) fn grants_retry(&mut self, sender: Sender, is_repetition: bool) -> bool {
+        let refused = if is_repetition {
+            Refused::Repetition
+        } else if self.is_active(sender) {
+            Refused::ActiveUser
+        } else {
+            Refused::Newcomer
+        };
+        self.retries.grants(refused)
     }
 
     /// A request has ended without a refusal.
     pub(super) fn served(&mut self, sender: Sender, now: Instant) {
+        self.retries.served();
         if self.period_ends.is_none_or(|end| now >= end) {
             self.period_ends = Some(now + ACTIVE_PERIOD);
             self.active[1] = std::mem::take(&mut self.active[0]);
@@ -129,19 +149,15 @@ impl<T> Entrance<T> {
 
     /// Refuses a new request whose queue is at its limits. `sharing`: the environment's operations that wait for its fair share.
     pub(super) fn overflows(&mut self, sender: Sender, sharing: usize, now: Instant) -> bool {
-        let (max, elapsed) = (self.waiting_max, self.elapsed);
+        let (max, requests_max, elapsed) = (WAITING_MAX * self.threads, self.requests_max, self.elapsed);
         let (is_full, queues) = (self.waiting >= max, self.turns.len());
-        let is_crowded = self.entered > BURST_MAX.1;
         let queue = self.queue(sender, now);
-        let waited = queue.waiting.front().map_or(Duration::ZERO, |(since, _)| elapsed - *since);
         let overflows = (is_full && queue.waiting.len() * queues >= max)
-            || waited > WAIT_MAX
+            || queue.waiting.oldest().is_some_and(|since| elapsed - since > WAIT_MAX)
             // Those hold the node's concurrent requests, and other environments need some too.
-            || sharing >= max / 4 * 3;
+            || sharing >= requests_max / 4 * 3;
         if overflows {
             queue.shedder.overflowed(now);
-        } else if is_crowded && waited > BURST_MAX.0 {
-            queue.shedder.begin_overload(now);
         }
         overflows
     }
@@ -155,7 +171,8 @@ impl<T> Entrance<T> {
         function: impl FnOnce(Forecast) -> Option<Bottleneck>,
     ) -> Option<Bottleneck> {
         let Queue { waiting, shedder } = self.queue(sender, now);
-        let forecast = allowance.behind(shedder, waiting.len() + sharing, now);
+        shedder.observe(waiting.len(), now);
+        let forecast = allowance.behind(shedder, waiting.ahead_of(sender.function) + sharing, now);
         let bottleneck = function(forecast).or(forecast.is_refused().then_some(Bottleneck::Node));
         if bottleneck == Some(Bottleneck::Node) {
             shedder.refused(now);
@@ -174,28 +191,34 @@ impl<T> Entrance<T> {
         if !must_wait {
             return queue.shedder.served(now);
         }
-        queue.waiting.push_back((elapsed, waker()));
+        queue.waiting.push(Place { since: elapsed, function: sender.function, waker: waker() });
         if queue.waiting.len() == 1 {
             self.turns.push_back(sender.queue);
         }
         self.waiting += 1;
     }
 
-    /// The requests that may start after a round of the scheduler that took `round`.
-    pub(super) fn next_batch(&mut self, round: Duration) -> Vec<T> {
+    /// The requests that may start after a round of the scheduler that took `round`. A call that `is_held` stays.
+    pub(super) fn next_batch(&mut self, round: Duration, is_held: impl Fn(&T) -> bool) -> Vec<T> {
         self.elapsed += round.min(ROUND_MAX);
-        let count = BATCH * self.threads + self.waiting / WAITING_PER_EXTRA;
-        let next = || {
-            let id = self.turns.pop_front()?;
-            let waiting = &mut self.queues.get_mut(&id)?.waiting;
-            let (_, waker) = waiting.pop_front()?;
-            if !waiting.is_empty() {
+        let count = BATCH * self.threads + (self.waiting / WAITING_PER_EXTRA).min(EXTRA_MAX);
+        let (mut batch, mut held) = (Vec::new(), Vec::new());
+        while batch.len() < count
+            && let Some(id) = self.turns.pop_front()
+            && let Some(queue) = self.queues.get_mut(&id)
+        {
+            let Some(waker) = queue.waiting.pop(&is_held) else {
+                held.push(id);
+                continue;
+            };
+            batch.push(waker);
+            if !queue.waiting.is_empty() {
                 self.turns.push_back(id);
             }
-            self.waiting -= 1;
-            Some(waker)
-        };
-        std::iter::from_fn(next).take(count).collect()
+        }
+        self.turns.extend(held);
+        self.waiting -= batch.len();
+        batch
     }
 
     /// A request of a batch has started.

@@ -22,9 +22,6 @@ use crate::{GatewayState, envelope, functions, rest, streams};
 
 const OF_NODE: &str = "this node is overloaded and has not started the request; retry later";
 const OF_FUNCTION: &str = "the function gets more calls than it can serve and has not started this one; retry later";
-/// An overload is lasting once refusals have gone on for this long without a gap. Those of a burst end sooner.
-const LASTING_AFTER: Duration = Duration::from_secs(5);
-const GAP: Duration = Duration::from_secs(1);
 /// How often a lasting overload gets an event and a log line.
 const REPORT_EVERY: Duration = Duration::from_secs(600);
 
@@ -36,8 +33,6 @@ pub struct Refusals(Mutex<[Tally; 2]>);
 struct Tally {
     count: u64,
     latest: Option<Instant>,
-    /// The first one since the last gap.
-    began: Option<Instant>,
     reported: Option<Instant>,
 }
 
@@ -54,23 +49,19 @@ impl Refusals {
         Some(node.latest.max(function.latest)?.elapsed())
     }
 
-    /// Counts one, and returns whether the overload is lasting.
-    pub(super) fn count(&self, state: &GatewayState, bottleneck: Bottleneck, env: &str, function: &str) -> bool {
+    /// Counts one.
+    pub(super) fn count(&self, state: &GatewayState, bottleneck: Bottleneck, env: &str, function: &str) {
         let (now, mut tallies) = (Instant::now(), self.0.lock());
         let (tally, env, function) = match bottleneck {
             Bottleneck::Node => (&mut tallies[0], "", ""),
             Bottleneck::Function => (&mut tallies[1], env, function),
         };
-        if tally.latest.is_none_or(|latest| now - latest > GAP) {
-            tally.began = Some(now);
-        }
         (tally.count, tally.latest) = (tally.count + 1, Some(now));
         if tally.reported.is_none_or(|reported| now - reported >= REPORT_EVERY) {
             tally.reported = Some(now);
             tracing::warn!(env, function, "overloaded; refusing some requests");
             yunbase_insight::overloads::note(&state.recorder, env, function, state.clock.now_unix_ms());
         }
-        tally.began.is_some_and(|began| now - began >= LASTING_AFTER)
     }
 }
 
