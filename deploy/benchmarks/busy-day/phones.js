@@ -10,7 +10,7 @@ const { httpPost } = require('../load/generator');
 
 /**
  * @typedef {{name: string, user: import('../load/shop').User, event: object}} Call
- * @typedef {{body?: Buffer, code?: string, message?: string, retryAfterS?: number}} Reply The body of a success, or the code of a failure.
+ * @typedef {{body?: Buffer, code?: string, message?: string, retryAfterS?: number, overload?: string[]}} Reply The body of a success, or the code of a failure.
  * @typedef {{socket: net.Socket, settle?: (reply: Reply) => void}} Connection
  * @typedef {{localAddress?: string, servername?: string, timeout?: number, rejectUnauthorized?: boolean, secureContext?: tls.SecureContext}} SocketOptions A context selects TLS.
  */
@@ -24,6 +24,7 @@ const RETRY_AFTER_S_MAX = 10;
 const NO_WORKER = 'FUNCTION_EXCEED_RESOURCE_LIMIT';
 const BUSY_CODES = [NO_WORKER, 'EXCEED_CONCURRENT_REQUEST_LIMIT'];
 const NO_RESPONSE = 'no response';
+const WITHHELD = 'withheld by the client';
 const TRANSIENT_CODES = [
   NO_RESPONSE, 'SYS_ERR', 'SERVER_TIMEOUT', 'UNAVAILABLE', 'RESOURCE_NOT_INITIAL', 'RESOURCE_UNAVAILABLE', 'ACCESS_CHANGED', 'FUNCTION_STATUS_ABNORMAL',
 ];
@@ -42,7 +43,7 @@ function replyOf(response) {
   if (response.toString('latin1', 9, 12) === '200') return { body: response.subarray(response.indexOf('\r\n\r\n') + 4) };
   const text = response.toString();
   const [message, retryAfterS] = [text.slice(text.indexOf('\r\n\r\n') + 4), Number(/\r\nretry-after: (\d+)/.exec(text)?.[1])];
-  return { code: /"code":"(\w+)"/.exec(message)?.[1] ?? `HTTP ${text.slice(9, 12)}`, message, retryAfterS };
+  return { code: /"code":"(\w+)"/.exec(message)?.[1] ?? `HTTP ${text.slice(9, 12)}`, message, retryAfterS, overload: /\r\nx-yunbase-overload: (\w+)=(\d+)/.exec(text)?.slice(1) };
 }
 
 /** The keep-alive connections to one address. */
@@ -126,32 +127,56 @@ class Phones {
   turn = 0;
   /** Includes retries. */
   requests = 0;
+  /** @type {Map<string, number>} Until when a user's phone fails calls by itself, by address and by function, if for only one. */
+  pauses = new Map();
 
   /**
    * @param {number[]} ports Calls are spread over them.
-   * @param {SocketOptions & {retries?: boolean | 'always'}} options `always` ignores `Retry-After`, as the client of release 0.4.0 does.
+   * @param {SocketOptions & {retries?: boolean, remembers?: boolean}} options The client of release 0.6.0 remembers no refusal.
    */
-  constructor(ports, { retries = true, ...options } = {}) {
+  constructor(ports, { retries = true, remembers = retries, ...options } = {}) {
     this.pools = ports.map((port) => new Pool(port, options));
     this.retries = retries;
+    this.remembers = remembers;
+  }
+
+  /**
+   * The position of the first address from `first` on that has not just refused such a call.
+   * @param {Call} call
+   * @param {number} first
+   */
+  addressFor({ name, user }, first) {
+    if (!this.pauses.size) return first;
+    const now = performance.now();
+    for (let at = first; at < first + this.pools.length; at++) {
+      const origin = `${user.openid} ${at % this.pools.length} `;
+      if (now >= (this.pauses.get(origin) ?? 0) && now >= (this.pauses.get(origin + name) ?? 0)) return at;
+    }
   }
 
   /**
    * @param {Call} call
    * @returns {Promise<Reply & {requests: number}>} The last reply.
    */
-  async call({ name, user, event }) {
+  async call(call) {
+    const [{ name, user, event }, first] = [call, this.addressFor(call, this.turn++)];
+    if (first === undefined) return { code: WITHHELD, message: 'the node has just refused such a call', requests: 0 };
     const body = JSON.stringify(event);
     const head = `POST /v1/functions/${name} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\nauthorization: Bearer ${user.token}\r\n`
       + `x-openid: ${user.openid}\r\ncontent-length: ${Buffer.byteLength(body)}\r\n`;
-    const [deadline, count, first] = [performance.now() + CALL_TIMEOUT_MS, this.pools.length, this.turn++];
+    const [deadline, count] = [performance.now() + CALL_TIMEOUT_MS, this.pools.length];
     let [key, attempt, tried, refused] = ['', 0, 0, 0];
     for (let requests = 1; ; requests++) {
       if (attempt++ === 0) key = randomUUID().replaceAll('-', '');
-      const pool = this.pools[(first + requests) % count];
+      const at = (first + requests - 1) % count;
+      const pool = this.pools[at];
       this.requests++;
       const reply = await pool.send(`${head}idempotency-key: ${key}\r\nx-yunbase-attempt: ${attempt}\r\n\r\n${body}`);
       const code = reply.code ?? '';
+      if (reply.overload && this.remembers) {
+        const [scope, seconds] = reply.overload;
+        this.pauses.set(`${user.openid} ${at} ${scope === 'node' ? '' : name}`, performance.now() + (0.5 + Math.random()) * 1000 * Number(seconds));
+      }
       let pauseMs;
       if (BUSY_CODES.includes(code) && refused < BUSY_RETRIES_MAX) {
         pauseMs = (0.5 + Math.random()) * FIRST_BUSY_PAUSE_MS * 2 ** refused++;
@@ -159,7 +184,7 @@ class Phones {
       } else if (TRANSIENT_CODES.includes(code) && ++tried < ROUNDS * count) {
         pauseMs = tried % count === 0 ? FIRST_PAUSE_MS * 2 ** (tried / count - 1) : 0;
       }
-      if (this.retries !== 'always' && Number(reply.retryAfterS) > RETRY_AFTER_S_MAX) pauseMs = undefined;
+      if (Number(reply.retryAfterS) > RETRY_AFTER_S_MAX) pauseMs = undefined;
       if (pauseMs === undefined || !this.retries || pool.isClosed || performance.now() + pauseMs >= deadline) return { ...reply, requests };
       await sleep(pauseMs);
     }

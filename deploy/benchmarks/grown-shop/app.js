@@ -84,7 +84,7 @@ async function callAll(shop, phones, dueMs, names, user = shop.callers[random(sh
     const { loaded } = shop;
     const { body, code, message, requests } = await phones.call({ name, user, event: name === 'update' ? { number: numberOf(random(loaded)) } : {} });
     const ended = performance.now();
-    retries += requests - 1;
+    retries += Math.max(0, requests - 1);
     slowestMs = Math.max(slowestMs, ended - began);
     began = ended;
     if (!body) return { code, message: `${name}: ${message}`, retries, slowestMs };

@@ -14,7 +14,9 @@ const { WRONG_ANSWER, browse } = require('./app');
  * @property {number} rate Visits per second.
  * @property {number} seconds Rounded up.
  * @property {import('./app').Visit} [visit]
- * @property {boolean | 'always'} [retries]
+ * @property {boolean} [retries]
+ * @property {boolean} [remembers]
+ * @property {number} [spreadMs] The visits of each second are due in this first part of it.
  * @property {boolean} [abandons] Waits at the end only as long as an answer can be timely.
  * @property {(calmSeconds: number) => boolean} [isDone] Asked each second, with the time since the last failed or late visit.
  */
@@ -109,13 +111,13 @@ const describe = ({ timely_per_s, errors, p50_ms, p99_ms }) =>
  * @param {import('./shop').GrownShop} shop
  * @param {Load} load
  */
-async function offer(shop, { work, rate, seconds: secondsMax, visit = browse, retries, abandons, isDone }) {
-  const [phones, shares, tally] = [new Phones(shop.ports, { retries, ...abandons && { timeout: 0 } }), meterCpu(shop.pids), new Tally()];
+async function offer(shop, { work, rate, seconds: secondsMax, visit = browse, retries, remembers, spreadMs = 1000, abandons, isDone }) {
+  const [phones, shares, tally] = [new Phones(shop.ports, { retries, remembers, ...abandons && { timeout: 0 } }), meterCpu(shop.pids), new Tally()];
   const [delays, intervals] = [/** @type {number[]} */ ([]), /** @type {ReturnType<Tally['between']>[]} */ ([])];
   let [seconds, visits, pending, isOver] = [0, 0, 0, false];
   do {
     const from = tally.began + 1000 * seconds++;
-    for (const due of Float64Array.from({ length: Math.round(rate * seconds) - visits }, () => from + 1000 * Math.random()).sort()) {
+    for (const due of Float64Array.from({ length: Math.round(rate * seconds) - visits }, () => from + spreadMs * Math.random()).sort()) {
       while (performance.now() < due) await sleep(Math.max(abandons ? TICK_MS : 0, Math.ceil(due - performance.now())));
       if (visits % VISITS_BETWEEN_READS === 0) await readSockets();
       delays.push(performance.now() - due);
@@ -142,7 +144,7 @@ async function offer(shop, { work, rate, seconds: secondsMax, visit = browse, re
 
   const { served_per_s, timely_per_s } = tally.between(Math.floor(seconds / 2), seconds);
   const run = {
-    work, rate, seconds, visits, requests_per_s, ...tally.between(0, Infinity), served_per_s, timely_per_s, retries: tally.retries,
+    work, rate, seconds, visits, timely: tally.seconds.reduce((sum, { timely }) => sum + timely, 0), requests_per_s, ...tally.between(0, Infinity), served_per_s, timely_per_s, retries: tally.retries,
     failures: tally.failures, last_failure_s: tally.lastFailureS, cpu, delay_p99_ms: percentiles(delays)[1], intervals, slowest: slowestOf(tally.answered),
   };
   progress(`${work}, ${Math.round(rate)}/s: ${describe(run)}; CPU: ${Object.entries(cpu).map(([who, share]) => `${who} ${Math.round(100 * share)}%`).join(', ')}`);

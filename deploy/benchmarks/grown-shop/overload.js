@@ -1,6 +1,7 @@
-// The row `overload` and its parts: the highest rate, and what remains of it when three times as much is offered.
+// The row `overload` and its parts: the highest rate, a burst, and what remains of that rate when three times as much is offered.
 'use strict';
 
+const { setTimeout: sleep } = require('node:timers/promises');
 const { PURCHASE, purchase } = require('./app');
 const { offer } = require('./load');
 const { checkDelivery, placeOrders, sendNotices } = require('./notices');
@@ -17,8 +18,9 @@ const STEP_SECONDS = 4;
 const P99_MS_MAX = 500;
 /** The share of a step's rate that must be answered during its second half. */
 const ANSWERED_MIN = 0.95;
-/** @type {[import('./load').Load['retries'], string][]} */
-const CLIENTS = [[false, 'without retries'], [true, 'with retries'], ['always', 'with the retries of client 0.4.0']];
+const MIX_LOADS = [1, 1.5];
+/** A node's overload ends 5 s after its last refusal. */
+const OVERLOAD_ENDS_MS = 5000;
 
 /** @param {Context} context */
 async function findHighest({ shop, seconds, save }) {
@@ -67,6 +69,16 @@ async function offerPurchases({ shop, seconds, save }, highest) {
 }
 
 /**
+ * Offers the calls of one second at once. Nothing is retried, so a refusal is a failure.
+ * @param {Context} context
+ * @param {number} highest
+ */
+async function offerBurst({ shop, save }, highest) {
+  await Promise.all([shop.settle(), sleep(OVERLOAD_ENDS_MS)]);
+  save('burst', await offer(shop, { work: 'A second of the highest rate, at once', rate: highest, seconds: 1, spreadMs: 0, retries: false }));
+}
+
+/**
  * Returns the highest rate.
  * @param {Context} context
  */
@@ -75,12 +87,17 @@ async function offerExcess(context) {
   // The first use of `fetch`, which sends the notices, would stall the generator.
   await (await fetch(`${shop.url}/healthz`)).arrayBuffer();
   const highest = await begin(context);
-  for (const [retries, client] of CLIENTS) {
+  await offerBurst(context, highest);
+  for (const load of MIX_LOADS) {
+    await shop.settle();
+    save('mix', await offer(shop, { work: `${load} times the highest rate`, rate: load * highest, seconds: seconds / 2, abandons: true }));
+  }
+  for (const remembers of [true, false]) {
     await shop.settle();
     const orders = await placeOrders(shop, seconds);
-    const work = `${OVERLOAD} times the highest rate, ${client}`;
-    const [run, sent] = await Promise.all([offer(shop, { work, rate: OVERLOAD * highest, seconds, retries, abandons: true }), sendNotices(wechat, orders)]);
-    save('overload', { ...run, highest, notices: await checkDelivery(shop, sent) });
+    const work = `${OVERLOAD} times the highest rate${remembers ? '' : ', with the client of 0.6.0'}`;
+    const [run, sent] = await Promise.all([offer(shop, { work, rate: OVERLOAD * highest, seconds, remembers, abandons: true }), sendNotices(wechat, orders)]);
+    save('overload', { ...run, notices: await checkDelivery(shop, sent) });
   }
   return highest;
 }
@@ -88,7 +105,7 @@ async function offerExcess(context) {
 /** @type {import('./main').Row} */
 const overload = async (context) => offerPurchases(context, await offerExcess(context));
 /** @type {import('./main').Row} */
-const search = async (context) => void await begin(context);
+const search = async (context) => offerBurst(context, await begin(context));
 /** @type {import('./main').Row} */
 const excess = async (context) => void await offerExcess(context);
 /** @type {import('./main').Row} */

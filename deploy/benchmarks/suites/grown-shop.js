@@ -14,12 +14,26 @@ const times = (value, base) => `${value !== null && base ? (value / base).toFixe
 /** @param {Run} run */
 const failures = (run) => Object.entries(run.failures).map(([kind, { count }]) => `${integer(count)} \`${kind}\``).join(', ') || '0';
 
+/** @param {Run} run */
+const generator = (run) => `The generator took ${percent(run.cpu.generator)} of the cores.`;
+
+/**
+ * @param {Run} run
+ * @param {import('../report/results').Results} results
+ */
+function excess(run, results) {
+  const { work, timely_per_s, notices, row } = run;
+  const most = Math.max(...['step', 'mix', 'overload'].flatMap((name) => results.runs(name, { row })).map((load) => load.timely_per_s));
+  return `${work}: timely, ${integer(timely_per_s)} a second, ${percent(timely_per_s, most)} of the most at any load. ${generator(run)} `
+    + `Of ${notices.sent} payment notices, ${notices.refused} were refused and ${notices.delivered} delivered, the slowest in ${integer(notices.slowest_ms)} ms.`;
+}
+
 /** @param {Run[]} loads Of one row, with the highest last. */
 function purchases(loads) {
   const last = loads[loads.length - 1];
   /** @param {string} field */
   const share = (field) => `${integer(last[field])} a second, ${percent(last[field], Math.max(...loads.map((run) => run[field])))} of the most at any load`;
-  return `${last.work}: finished, ${share('served_per_s')}; timely, ${share('timely_per_s')}.`;
+  return `${last.work}: finished, ${share('served_per_s')}; timely, ${share('timely_per_s')}. ${generator(last)}`;
 }
 
 /** @type {Record<string, (run: Run, results: import('../report/results').Results) => string | false>} In the order of the table. */
@@ -32,8 +46,9 @@ const FINDINGS = {
   imported: (run) => `without those steps, ${run.errors ? `the last call failed after ${integer(run.last_failure_s)} s.` : 'no call failed.'}`
     + (run.has_recovered ? '' : ' **The run ended before the node had recovered.**'),
   highest: () => false,
-  overload: ({ work, timely_per_s, highest, notices }) => `${work}: timely answers are ${percent(timely_per_s, highest)} of ${integer(highest)} a second. `
-    + `Of ${notices.sent} payment notices, ${notices.refused} were refused and ${notices.delivered} delivered, the slowest in ${integer(notices.slowest_ms)} ms.`,
+  burst: (run) => `of a burst of ${integer(run.visits)} calls, ${integer(run.errors)} failed and ${integer(run.timely)} were timely.`,
+  mix: () => false,
+  overload: excess,
   purchases: (run, results) => run.is_overload && purchases(results.runs('purchases', { row: run.row })),
   sale: () => false,
   calm: () => false,
