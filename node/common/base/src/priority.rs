@@ -171,37 +171,21 @@ mod os {
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
     use std::sync::Barrier;
-    use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
     use super::*;
 
     #[test]
-    fn a_lowered_thread_keeps_a_share_of_a_busy_core() {
-        // SAFETY: an empty set is all zeros, and the calls use only `cores`. The threads below inherit the one core.
-        let pinned = unsafe {
-            let mut cores: libc::cpu_set_t = std::mem::zeroed();
-            libc::CPU_SET(usize::try_from(libc::sched_getcpu()).unwrap(), &mut cores);
-            libc::sched_setaffinity(0, size_of_val(&cores), &raw const cores)
-        };
-        assert_eq!(pinned, 0);
-        let (start, is_over) = (Barrier::new(2), AtomicBool::new(false));
-        let count_steps = |is_lowered: bool| {
-            if is_lowered {
-                Thread::current().yield_to_others();
-            }
-            start.wait();
-            let (time, mut steps) = (CpuTime::start(), 0_u64);
-            while !is_over.load(Relaxed) && time.used() < Duration::from_millis(300) {
-                steps += 1;
-            }
-            is_over.store(true, Relaxed);
-            steps
-        };
-        let (lowered, normal) = std::thread::scope(|scope| {
-            let (lowered, normal) = (scope.spawn(|| count_steps(true)), scope.spawn(|| count_steps(false)));
-            (lowered.join().unwrap(), normal.join().unwrap())
+    fn a_lowered_thread_keeps_a_weight_however_often_it_is_lowered() {
+        // SAFETY: they take numbers and answer with one. The id 0 names the calling thread.
+        let priority = || unsafe { (libc::sched_getscheduler(0), libc::getpriority(libc::PRIO_PROCESS, 0)) };
+        let normal = priority();
+        let lowered = std::thread::spawn(move || {
+            Thread::current().yield_to_others();
+            Thread::current().yield_to_others();
+            priority()
         });
-        assert!(lowered > normal / 20, "{lowered} steps against {normal}");
+        assert_eq!(lowered.join().unwrap(), (libc::SCHED_BATCH, (normal.1 + 8).min(19)));
+        assert_eq!(priority(), normal);
     }
 
     #[test]
