@@ -26,7 +26,7 @@ use crate::read::Message;
 use crate::{Source, WorkbookKey};
 pub(crate) use cell::cell_text;
 use table::Table;
-pub(crate) use xlsx::{LONG_TYPE, ZONE_NAME, type_name};
+pub(crate) use xlsx::{DOUBLE_FORMAT, LONG_FORMAT, LONG_TYPE, ZONE_NAME, type_name};
 
 /// The most columns of a table. This is the limit of Excel.
 pub const COLUMNS_MAX: usize = 16_384;

@@ -249,3 +249,15 @@ fn a_workbook_brings_its_types_and_its_time_zone() {
     assert!(export(&documents, &options).unwrap().1.import_arguments.is_empty());
     assert_eq!(round_trip(&documents, &options).unwrap(), documents);
 }
+
+#[test]
+fn numbers_keep_their_types_in_a_workbook_column_that_mixes_them() {
+    let documents = [
+        doc! {"n": 5, "p": 13, "any": "sold out", "size": {"w": 2_i64, "h": 3, "d": 4.0}},
+        doc! {"n": 5_i64, "p": 30.0, "any": 7_i64, "size": {"w": [1_i64]}},
+        doc! {"n": 1_i64 << 40, "p": 12.5, "any": 2.0, "size": {"w": 1}},
+        doc! {"n": i64::MAX, "p": -4_i64, "any": 3},
+        doc! {"n": 0_i64, "p": 3e12},
+    ];
+    assert_eq!(round_trip(&documents, &options(Format::Xlsx)).unwrap(), documents);
+}

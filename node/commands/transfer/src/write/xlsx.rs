@@ -13,7 +13,7 @@ use jiff::fmt::temporal::DateTimeParser;
 use jiff::tz::TimeZone;
 use rust_xlsxwriter::{Format, Workbook, Worksheet, XlsxError};
 
-use super::cell::{self, Type};
+use super::cell::{self, Classes, Type};
 use super::table::{Column, Row, Rows};
 use super::{Error, Options, Precision, XLSX_CELL_CHARS_MAX, base, messages};
 use crate::base::{Header, WorkbookKey};
@@ -22,6 +22,10 @@ use crate::base::{Header, WorkbookKey};
 pub(crate) const ZONE_NAME: &str = "yunbase_timezone";
 /// The recorded type of a column of 64-bit integers. The others are those of `--types`.
 pub(crate) const LONG_TYPE: &str = "long";
+/// The number formats that record the type of a whole number, if neither its value nor its column does.
+/// A format moves with its cell when rows are sorted, and both show a typed fraction.
+pub(crate) const LONG_FORMAT: &str = "General_L";
+pub(crate) const DOUBLE_FORMAT: &str = "0.0##############";
 /// The significant digits that Excel shows and keeps when a cell is edited.
 pub(super) const DIGITS_MAX: u32 = 15;
 /// The magnitudes that Excel accepts, apart from zero.
@@ -29,6 +33,8 @@ const MAGNITUDES: RangeInclusive<f64> = 1e-307..=1e307;
 /// The whole numbers that the General format abbreviates although Excel holds them. Only these get the format `0`, which
 /// would hide a fraction that is typed into the cell.
 const ABBREVIATED: Range<f64> = 1e11..1e15;
+/// An import reads a larger number as a double.
+const EXACT_LIMIT: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
 const DAY_MS: i64 = 86_400_000;
 /// Excel's day number of 1970-01-01.
 const EPOCH_DAY: i64 = 25_569;
@@ -122,6 +128,8 @@ pub(super) fn write(
             zone,
             text: Format::new().set_num_format("@"),
             integer: Format::new().set_num_format("0"),
+            long: Format::new().set_num_format(LONG_FORMAT),
+            double: Format::new().set_num_format(DOUBLE_FORMAT),
             date: Format::new().set_num_format("yyyy-mm-dd hh:mm:ss"),
             written: Written::default(),
         };
@@ -158,6 +166,8 @@ struct Sheet<'a> {
     zone: &'a Zone,
     text: Format,
     integer: Format,
+    long: Format,
+    double: Format,
     date: Format,
     written: Written,
 }
@@ -189,10 +199,11 @@ impl Sheet<'_> {
             let wanted = column.classes.column_type(self.precision);
             let at = (number, *index as u16);
             self.written.xml_bytes += CELL_XML_BYTES;
-            if self.write_native(at, value, wanted).map_err(failed)? {
+            if self.write_native(at, value, &column.classes).map_err(failed)? {
                 continue;
             }
-            let text = cell::text(value, wanted, self.precision);
+            let precision = if has_short_long(value) { Precision::Canonical } else { self.precision };
+            let text = cell::text(value, wanted, precision);
             if let Some(length) = excess_length(&text) {
                 let id = row.iter().find(|(at, _)| self.columns[*at].name == "_id");
                 let id = id.map(|(_, id)| Precision::Relaxed.json(id.clone()).to_string());
@@ -206,7 +217,8 @@ impl Sheet<'_> {
     }
 
     /// Writes a number, boolean or date cell. Returns false if `value` needs a text cell.
-    fn write_native(&mut self, (row, column): (u32, u16), value: &Bson, wanted: Type) -> Result<bool, XlsxError> {
+    fn write_native(&mut self, (row, column): (u32, u16), value: &Bson, classes: &Classes) -> Result<bool, XlsxError> {
+        let wanted = classes.column_type(self.precision);
         let number = match *value {
             _ if wanted == Type::Json && self.precision == Precision::Canonical => {
                 return Ok(false);
@@ -228,12 +240,27 @@ impl Sheet<'_> {
             }
             _ => return Ok(false),
         };
-        if number.fract() == 0.0 && ABBREVIATED.contains(&number.abs()) {
-            self.cells.write_number_with_format(row, column, number, &self.integer)?;
-        } else {
-            self.cells.write_number(row, column, number)?;
-        }
+        let is_whole = number.fract() == 0.0 && number.abs() < EXACT_LIMIT;
+        let format = match value {
+            Bson::Int64(_) if has_short_long(value) && (wanted != Type::Int || classes.has_int32) => Some(&self.long),
+            Bson::Double(_) if is_whole && wanted != Type::Double => Some(&self.double),
+            _ => (is_whole && ABBREVIATED.contains(&number.abs())).then_some(&self.integer),
+        };
+        match format {
+            Some(format) => self.cells.write_number_with_format(row, column, number, format)?,
+            None => self.cells.write_number(row, column, number)?,
+        };
         Ok(true)
+    }
+}
+
+/// Whether `value` is or contains a 64-bit integer that fits in 32 bits, whose type relaxed JSON loses.
+fn has_short_long(value: &Bson) -> bool {
+    match value {
+        Bson::Int64(number) => i32::try_from(*number).is_ok(),
+        Bson::Document(fields) => fields.values().any(has_short_long),
+        Bson::Array(elements) => elements.iter().any(has_short_long),
+        _ => false,
     }
 }
 

@@ -5,7 +5,7 @@ use bson::{Bson, doc};
 
 use super::messages;
 use super::names::Field;
-use super::record::{Cell, Record};
+use super::record::{Cell, Marked, Record};
 use super::survey::Reading;
 use crate::read::finish::invalid_document;
 use crate::read::types::{Fault, Type};
@@ -46,6 +46,16 @@ pub(super) fn value(cell: Cell<&str>, reading: &Reading) -> Result<Option<Bson>,
     };
     let explain = |fault: Fault| fault.message(name, &cell.to_text(), wanted.unwrap_or(Type::Date));
     value.map(Some).map_err(explain)
+}
+
+/// Like [`value`], with the type that an export has recorded for the cell, unless the column's type excludes that.
+pub(super) fn marked_value(record: &Record, column: usize, reading: &Reading) -> Result<Option<Bson>, Message> {
+    let is_integer = matches!(reading.wanted, Some(Type::Int | Type::Long));
+    let plain = value(record.cell(column), reading)?;
+    Ok(plain.map(|plain| match record.mark(column) {
+        Some(Marked::Double) if is_integer => plain,
+        _ => record.as_marked(column, plain),
+    }))
 }
 
 /// Writes the cells of one record.
@@ -95,7 +105,7 @@ impl Encoder<'_> {
         let (cell, reading) = (self.record.cell(column), &self.readings[column]);
         match (cell, reading.wanted) {
             (Cell::Text(text) | Cell::Guarded(text), None | Some(Type::String)) => self.text(name, text),
-            _ => value(cell, reading)?.map_or(Ok(()), |value| self.value(name, value)),
+            _ => marked_value(self.record, column, reading)?.map_or(Ok(()), |value| self.value(name, value)),
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use bson::Bson;
 use jiff::civil::DateTime;
 
 /// The most columns of a table, which is also Excel's limit.
@@ -58,12 +59,21 @@ impl Cell<&str> {
     }
 }
 
+/// The type of a whole number, as an export records it in the format of its cell.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Marked {
+    Long,
+    Double,
+}
+
 #[derive(Debug, Clone, Default)]
 pub(super) struct Record {
     /// The text of all cells.
     pub(super) text: String,
     /// The cells, with ranges of `text`.
     pub(super) cells: Vec<Cell<(usize, usize)>>,
+    /// The columns whose cells have a recorded type, in ascending order.
+    pub(super) marks: Vec<(usize, Marked)>,
     /// The line or sheet row on which the record starts, from 1.
     pub(super) line: u64,
     /// Where the record starts and ends: bytes of the text, or rows of the sheet.
@@ -79,6 +89,20 @@ impl Record {
     pub(super) fn cell(&self, column: usize) -> Cell<&str> {
         let cell = self.cells.get(column).copied().unwrap_or(Cell::Empty);
         cell.map(|(start, end)| &self.text[start..end])
+    }
+
+    pub(super) fn mark(&self, column: usize) -> Option<Marked> {
+        let at = self.marks.binary_search_by_key(&column, |(marked, _)| *marked).ok()?;
+        Some(self.marks[at].1)
+    }
+
+    /// Gives `value`, which was read from the cell at `column`, the type that is recorded for that cell.
+    pub(super) fn as_marked(&self, column: usize, value: Bson) -> Bson {
+        match (self.mark(column), &value, self.cell(column)) {
+            (Some(Marked::Long), Bson::Int32(number), _) => Bson::Int64(i64::from(*number)),
+            (Some(Marked::Double), Bson::Int32(_) | Bson::Int64(_), Cell::Number(number)) => Bson::Double(number),
+            _ => value,
+        }
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = Cell<&str>> {

@@ -9,10 +9,11 @@ use jiff::SignedDuration;
 use jiff::civil::DateTime;
 
 use super::merged::Filler;
-use super::record::{COLUMNS_MAX, Cell, Record};
+use super::record::{COLUMNS_MAX, Cell, Marked, Record};
 use super::{messages, workbook};
 use crate::read::dates::EPOCH;
 use crate::read::{Input, ROW_BYTES_MAX, Refusal};
+use crate::write::{DOUBLE_FORMAT, LONG_FORMAT};
 
 /// A batch of records is sent once it takes this much memory.
 const BATCH_BYTES: usize = 256 << 10;
@@ -70,10 +71,11 @@ fn send_records(input: &Input, name: &str, sender: &SyncSender<Batch>) -> Result
     let mut workbook = workbook::open(input)?;
     let is_1904 = workbook.has_1904_epoch();
     let mut cells = workbook.worksheet_cells_reader(name).map_err(messages::workbook_damaged)?;
-    let widths: Vec<usize> = cells
+    let formats: Vec<(usize, Option<Marked>)> = cells
         .styles()
         .iter()
-        .map(|style| style.number_format.as_ref().map_or(0, |format| width(&format.format_code)))
+        .map(|style| style.number_format.as_ref().map_or("", |format| &*format.format_code))
+        .map(|format| (width(format), mark(format)))
         .collect();
     let (mut batch, mut batch_bytes) = (Vec::new(), 0);
     let mut record = Record::default();
@@ -89,6 +91,7 @@ fn send_records(input: &Input, name: &str, sender: &SyncSender<Batch>) -> Result
                 complete.is_blank = complete.filled() == 0;
                 (complete.start, complete.end) = (complete.line - 1, complete.line);
                 batch_bytes += complete.text.len() + size_of_val(complete.cells.as_slice());
+                batch_bytes += size_of_val(complete.marks.as_slice());
                 batch.push(complete);
             }
             if batch_bytes >= BATCH_BYTES || line.is_none() {
@@ -108,8 +111,11 @@ fn send_records(input: &Input, name: &str, sender: &SyncSender<Batch>) -> Result
         } else if column < record.cells.len() {
             return Err(messages::workbook_damaged("its cells are out of order"));
         }
-        let width = widths.get(style).copied().unwrap_or(0);
+        let (width, marked) = formats.get(style).copied().unwrap_or((0, None));
         put(&mut record, column, cell.get_value(), width, is_1904);
+        if matches!(record.cell(column), Cell::Number(_)) {
+            record.marks.extend(marked.map(|marked| (column, marked)));
+        }
         if record.text.len() > ROW_BYTES_MAX {
             return Err(messages::row_too_long(line));
         }
@@ -120,6 +126,14 @@ fn send_records(input: &Input, name: &str, sender: &SyncSender<Batch>) -> Result
 fn width(format: &str) -> usize {
     let is_padding = (2..=32).contains(&format.len()) && format.bytes().all(|byte| byte == b'0');
     if is_padding { format.len() } else { 0 }
+}
+
+fn mark(format: &str) -> Option<Marked> {
+    match format {
+        LONG_FORMAT => Some(Marked::Long),
+        DOUBLE_FORMAT => Some(Marked::Double),
+        _ => None,
+    }
 }
 
 fn put(record: &mut Record, column: usize, value: &DataRef<'_>, width: usize, is_1904: bool) {

@@ -112,12 +112,12 @@ enum Meaning<'a> {
 }
 
 impl Meaning<'_> {
-    fn into_value(self, cell: Cell<&str>, reading: &Reading) -> Result<Option<Bson>, Message> {
+    fn into_value(self, record: &Record, column: usize, reading: &Reading) -> Result<Option<Bson>, Message> {
         match self {
             Self::Unchanged(value) | Self::Restored(value) => Ok(value.cloned()),
             Self::Cleared => Ok(None),
             Self::Edited(value) | Self::Respelled(value) | Self::Misfit(value) => Ok(Some(value)),
-            Self::Plain => encode::value(cell, reading),
+            Self::Plain => encode::marked_value(record, column, reading),
         }
     }
 }
@@ -180,7 +180,7 @@ impl Matcher {
         let mut values = Vec::with_capacity(self.columns.len());
         for (index, column) in self.columns.iter().enumerate() {
             let meaning = self.meaning(index, record, stored.as_deref())?;
-            values.push(meaning.into_value(record.cell(column.index), &plan.readings[column.index])?);
+            values.push(meaning.into_value(record, column.index, &plan.readings[column.index])?);
         }
         let new_row = plan.new_rows.get(record.line);
         let id = self.id.and_then(|index| values[index].clone()).or_else(|| new_row.map(|row| row.id().into()));
@@ -206,6 +206,11 @@ impl Matcher {
         {
             let value = encode::value(cell, reading).map_err(|fault| fault.at_line(record.line));
             meaning = value.map(|value| value.map_or(Meaning::Cleared, Meaning::Edited));
+        }
+        if stored.is_none()
+            && let Ok(Meaning::Edited(value)) = &mut meaning
+        {
+            *value = record.as_marked(column.index, std::mem::take(value));
         }
         // A row that will not be written must not stop the others.
         let is_unused = stored.is_some() && self.destination.existing == Existing::Keep;

@@ -128,7 +128,7 @@ impl Matcher {
                 _ => {}
             }
             // A cell that is not of its declared type rejects only its row, later.
-            let Ok(value) = meaning.into_value(record.cell(column.index), &readings[column.index]) else {
+            let Ok(value) = meaning.into_value(record, column.index, &readings[column.index]) else {
                 continue;
             };
             if Some(index) == self.id {
