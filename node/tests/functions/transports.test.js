@@ -74,6 +74,19 @@ for (const sdk of [...PROVIDED, ...OWN]) {
   });
 }
 
+test('the error of an awaited call of wx-server-sdk has the line of the function', async () => {
+  const stacks = await run(async () => {
+    const absent = cloud.database().collection('absent');
+    const requests = [() => absent.get(), () => absent.doc('a').get(), () => absent.add({ data: {} }), () => cloud.callFunction({ name: 'absent' })];
+    async function ownCode(request) {
+      await request();
+    }
+    return Promise.all(requests.map((request) => ownCode(request).catch((error) => error.stack)));
+  });
+  assert.equal(stacks.length, 4);
+  for (const stack of stacks) assert.match(stack, /\n +at async ownCode /);
+});
+
 test('the faster parser of documents agrees with that of the bson package', (t) => {
   // The package gives the current time for a date that it cannot read.
   t.mock.timers.enable({ apis: ['Date'] });

@@ -8,6 +8,7 @@ use std::path::Path;
 const FILES: &[(&str, &str)] = &[
     ("addons.js", include_str!("js/addons.js")),
     ("advice.js", include_str!("js/advice.js")),
+    ("call-sites.js", include_str!("js/call-sites.js")),
     ("caller.js", include_str!("js/caller.js")),
     ("calls.js", include_str!("js/calls.js")),
     ("child.js", include_str!("js/child.js")),

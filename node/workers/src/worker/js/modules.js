@@ -8,6 +8,7 @@ const { createHash } = require('node:crypto');
 const { readFileSync } = require('node:fs');
 const path = require('node:path');
 const vm = require('node:vm');
+const callSites = require('./call-sites');
 const globals = require('./globals');
 const { endsWith, find, includes } = require('./intrinsics');
 const paths = require('./paths');
@@ -227,6 +228,7 @@ class Loader {
       if (--this.depth === 0) globals.adopt(instance);
     }
     module.loaded = true;
+    callSites.adapt(file, module.exports);
     return module.exports;
   }
 }

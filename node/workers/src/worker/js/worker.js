@@ -7,6 +7,7 @@
  * all of this, so the host checks each frame and each time limit again.
  */
 const addons = require('./addons');
+const callSites = require('./call-sites');
 const calls = require('./calls');
 const compiled = require('./compiled');
 const connections = require('./connections');
@@ -58,6 +59,7 @@ function start(options) {
   intervals.start();
   work.start();
   sdk.start();
+  callSites.start();
   tickets.start();
   typescript.start(options.preload?.folder);
   compiled.start(options.network.proxyPort !== null, resultBytesMax);
