@@ -97,6 +97,7 @@ test('one collection is restored, and what it replaces can be brought back', asy
   assert.equal(await count('newer'), 0);
   await site.cli('db', 'collection', 'restore', 'orders', '--as', 'replaced');
   assert.equal(await count('replaced'), 10);
+  assert.match(await site.cli('audit', '--env', 'prod'), /only collection orders from prod/);
 });
 
 test('a restore in place drops newer collections, and brings back neither a revoked key nor an older audit log', async () => {
@@ -116,6 +117,7 @@ test('a restore in place drops newer collections, and brings back neither a revo
 test('a prune keeps what the remaining backups need, and respects a running backup', async () => {
   await site.cli('db', 'collection', 'drop', 'orders', '--yes');
   await site.cli('backup', 'create', ...repo);
+  await site.refuses(restore('--collection', 'orders', '--dry-run'), 4, /had no collection `orders` at .*; the last backup that has it ends at 20/);
   await sleep(1000);
   const [prune, before] = [['backup', 'prune', ...repo, '--keep', '1s'], objects().length];
   const lock = write('repository/environments/prod/locks/backup-other', '');

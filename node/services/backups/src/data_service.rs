@@ -2,6 +2,8 @@
 
 use tonic::{Request, Response, Status};
 use yunbase_base::audit::record::Act;
+use yunbase_base::call::is_system;
+use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_protocol::proto;
 use yunbase_protocol::proto::backup_data_server::BackupData;
 use yunbase_repository::{Cluster, is_scratch, with_backup_methods};
@@ -27,6 +29,23 @@ fn act_of(request: &dyn std::any::Any) -> Option<Act> {
     Some(act.with(format!("{scope}from {}", finish.source)))
 }
 
+/// The request, if it finishes the restore of one collection.
+fn finish_of_collection(request: &dyn std::any::Any) -> Option<&proto::FinishRestoreRequest> {
+    request.downcast_ref::<proto::FinishRestoreRequest>().filter(|finish| finish.settings.is_empty())
+}
+
+impl LocalCluster {
+    /// The collection that a restore has loaded into its area; `None` if an earlier attempt has moved it into place.
+    async fn loaded_collection(&self, finish: &proto::FinishRestoreRequest) -> Option<String> {
+        let (area, store) = (self.area(finish.restore.clone()).await.ok()?, self.documents());
+        let OpReply::Described { documents } = store.run(&area.scope, Op::ListCollections).await.ok()? else {
+            return None;
+        };
+        let mut names = documents.iter().filter_map(|described| described.get_str("name").ok());
+        names.find(|name| !is_system(name) && *name != area.marker).map(str::to_owned)
+    }
+}
+
 macro_rules! implement {
     ($($service:ident, $client:ident, $module:ident { $($name:ident($method:literal): $request:ident => $response:ident;)* })*) => {
         #[tonic::async_trait]
@@ -40,7 +59,13 @@ macro_rules! implement {
         impl $service for BackupService {
             $(async fn $name(&self, request: Request<$module::$request>) -> Result<Response<$module::$response>, Status> {
                 let origin = self.authorize(&request, concat!(stringify!($service), "/", $method)).await?;
-                let act = act_of(request.get_ref());
+                let mut act = act_of(request.get_ref());
+                let finish = finish_of_collection(request.get_ref());
+                if let Some(finish) = finish
+                    && let Some(name) = Box::pin(self.cluster.loaded_collection(finish)).await
+                {
+                    act = act.map(|act| act.with(format!("only collection {name} from {}", finish.source)));
+                }
                 let response = Cluster::$name(&*self.cluster, request.into_inner()).await?;
                 if let Some(act) = act {
                     self.audit(&origin, act).await;

@@ -3,6 +3,7 @@
 //! Everything is written to a hidden area first and replaces the environment in one step, so a restore that fails changes
 //! nothing. Each page and each segment is a step; the cluster records how many are done, from where a restore resumes.
 
+mod absent;
 mod bans;
 mod blocks;
 mod catalog;
@@ -149,7 +150,7 @@ impl Restore {
     async fn read(repository: &Repository, cluster: Retrying, options: &RunRestoreRequest) -> Result<(Self, Users)> {
         let request = options.restore.clone().unwrap_or_default();
         let at_ms = Some(request.at_ms).filter(|at_ms| *at_ms != 0);
-        let Choice { chain, base, mut notes, dated_from } =
+        let Choice { chain, base, mut notes, dated_from, earlier } =
             choose(repository, &cluster, (&request.env, at_ms), options).await?;
         let (head, losses) = (&chain.head, Losses::new(options.skips_damaged));
         let (mut catalog, mut users) = (Catalog::new(&base), Users::default());
@@ -163,7 +164,7 @@ impl Restore {
         let (mut deliveries, mut written) = (Deliveries::default(), Written::new());
         let mut dropped_at_ms = None;
         let mut follow = |event: &Event| {
-            if event.collection == request.collection && matches!(event.kind, Kind::Drop | Kind::Rename(_)) {
+            if absent::ends(event, &request.collection) {
                 dropped_at_ms = Some(event.at_ms);
             }
             catalog.apply(event);
@@ -188,13 +189,7 @@ impl Restore {
             // The node needs the erasures of that moment to know which to repeat.
             collections.retain(|name, _| (name == only && !is_system(name)) || name == ERASURES);
             if collections.keys().all(|name| name == ERASURES) {
-                let (env, at) = (&chain.env, shown(at_ms));
-                return Err(Error::NotFound(match dropped_at_ms.map(shown) {
-                    Some(dropped) => format!(
-                        "environment `{env}` had no collection `{only}` at {at}; it was dropped or renamed at {dropped}, so choose an earlier moment"
-                    ),
-                    None => format!("environment `{env}` had no collection `{only}` at {at}; choose another moment"),
-                }));
+                return Err(Box::pin(absent::refusal((&chain.env, only), at_ms, dropped_at_ms, &earlier)).await);
             }
         }
 

@@ -28,6 +28,8 @@ pub(super) struct Choice {
     pub(super) notes: Vec<RestoreNote>,
     /// The changes before it precede the moment, whatever their times.
     pub(super) dated_from: Position,
+    /// The earlier backups of the timeline, newest first.
+    pub(super) earlier: Vec<Chain>,
 }
 
 struct Candidates<'a> {
@@ -89,7 +91,10 @@ pub(super) async fn choose(
                     let text = "the server's clock was wrong around that moment, so check the result with --as; without --at, all changes are restored in";
                     notes.extend(note("wrong_clock", text, vec![env.to_owned()]));
                 }
-                return Ok(Choice { chain, base, notes, dated_from });
+                let earlier = candidates.chains.into_iter().take_while(|other| other.id != chain.id);
+                let mut earlier: Vec<Chain> = earlier.filter(|other| other.shares_timeline(&chain)).collect();
+                earlier.reverse();
+                return Ok(Choice { chain, base, notes, dated_from, earlier });
             }
             Err(error) => damaged.push((chain.id.clone(), error.into_damage()?)),
         }
