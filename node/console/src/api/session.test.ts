@@ -32,11 +32,12 @@ test('a changed role is adopted after a refused request, and stored for the next
   expect(localStorage.getItem('yunbase.session')).toContain('viewer');
 });
 
-test('a token is used until it expires if it cannot be refreshed', async () => {
+test('a token that cannot be refreshed is used until it is refused', async () => {
   vi.useFakeTimers({ toFake: ['Date'] });
   signInAt(() => Response.json({ code: 'deadline_exceeded' }, { status: 504 }));
   vi.setSystemTime(Date.now() + 25 * MINUTE_MS);
   expect(await accessToken()).toBe('a');
-  vi.setSystemTime(Date.now() + 5 * MINUTE_MS);
-  await expect(accessToken()).rejects.toMatchObject({ code: 'deadline_exceeded' });
+  vi.setSystemTime(Date.now() + 600 * MINUTE_MS);
+  expect(await accessToken()).toBe('a');
+  await expect(accessToken('a')).rejects.toMatchObject({ code: 'deadline_exceeded' });
 });

@@ -10,9 +10,7 @@ import type { Role, SignInResponse } from './types';
 const KEY = 'yunbase.session';
 /** Access tokens last for 30 minutes; after this long the next one is fetched before it is needed. */
 const REFRESH_AFTER_MS = 20 * 60 * 1000;
-/** Up to this age a token is still used while the cluster cannot refresh it, as without a majority. */
-const USABLE_MS = 29 * 60 * 1000;
-/** How long a refresh is awaited when there is such a token. */
+/** How long a refresh is awaited before the old token is tried. Without a majority, that token still shows the status. */
 const REFRESH_WAIT_MS = 2_000;
 /** The roles are read again after a request if they are older than this. */
 const ROLES_MS = 4_000;
@@ -85,12 +83,13 @@ export function whyEnded(): Ended {
 }
 
 /**
- * An access token that is still good for a while. `refused` is one that the cluster did not take: it is never given
+ * An access token that is still good for a while, or the last one if the cluster cannot refresh it.
+ * `refused` is one that the cluster did not take: it is never given
  * again. Throws `unauthenticated` when the sign-in has ended.
  */
 export async function accessToken(refused?: string): Promise<string> {
   if (current && isGood(current, refused)) return current.accessToken;
-  if (!current || !isGood(current, refused, USABLE_MS)) return refresh(refused);
+  if (!current || current.accessToken === refused) return refresh(refused);
   early ??= refresh(refused).finally(() => {
     early = undefined;
   });
@@ -99,14 +98,14 @@ export async function accessToken(refused?: string): Promise<string> {
   return current.accessToken;
 }
 
-/** The refresh of a token that is still usable. */
+/** The refresh of a token that has not been refused. */
 let early: Promise<string> | undefined;
 
 const notSignedIn = () => new ApiError({ code: 'unauthenticated', message: 'You are not signed in.' });
 
-function isGood(candidate: Session, refused: string | undefined, ageMaxMs = REFRESH_AFTER_MS): boolean {
+function isGood(candidate: Session, refused: string | undefined): boolean {
   const age = Date.now() - candidate.receivedAtMs;
-  return candidate.accessToken !== refused && age >= 0 && age < ageMaxMs;
+  return candidate.accessToken !== refused && age >= 0 && age < REFRESH_AFTER_MS;
 }
 
 function refresh(refused: string | undefined): Promise<string> {

@@ -250,7 +250,9 @@ pub(crate) fn stored(target: &Target, operator: Option<&str>) -> Result<Option<C
     // Commands resolve their target before they do anything else, on a runtime with several threads.
     let renewing = match Handle::try_current() {
         Ok(handle) if handle.runtime_flavor() == RuntimeFlavor::MultiThread => {
-            tokio::task::block_in_place(|| handle.block_on(renewed(&file, login, target)))
+            let renewing = tokio::task::block_in_place(|| handle.block_on(renewed(&file, login.clone(), target)));
+            // Without a majority nothing is refreshed, but the old token still shows the cluster's status.
+            renewing.or_else(|error| if error.exit == Exit::Auth { Err(error) } else { Ok(login) })
         }
         _ => Ok(login),
     };

@@ -45,6 +45,19 @@ async fn the_replica_admits_a_live_session_and_signs_nobody_out() {
 }
 
 #[tokio::test]
+async fn the_replica_admits_only_the_newest_token_after_its_expiry_and_until_the_session_ends() {
+    let ((bed, here, there), limits) = (bed().await, OperatorLimits::default());
+    let older = here.enter("root").await;
+    let newest = here.refresh(&origin(), &older.refresh_token).await.unwrap();
+    bed.pass(limits.access_token_ms);
+    assert!(!counts(&there, &newest).await);
+    assert_eq!(*there.last_known(&newest.access_token).await.unwrap(), newest.operator);
+    assert_eq!(there.last_known(&older.access_token).await.unwrap_err().reason, Reason::Unavailable);
+    bed.pass(limits.idle_ms);
+    assert_eq!(there.last_known(&newest.access_token).await.unwrap_err().reason, Reason::Unavailable);
+}
+
+#[tokio::test]
 async fn a_sign_in_counts_on_every_node_until_it_is_ended_on_any() {
     let (_bed, here, there) = bed().await;
     let (one, other) = (here.enter("Root").await, here.enter("root").await);
