@@ -110,6 +110,7 @@ const defaults: Answers = {
   'Cluster/Status': () => ({ clusterId: 'c1', healthy: true, sentence: 'All is well.', nodes: [1, 2, 3].map(node), groups: [] }),
   // What the first page asks for, in an environment where nothing has happened yet.
   'Auth/ListWechat': () => ({ apps: [] }),
+  'Wechat/VerifyAppSecret': () => ({ verdict: 'valid', message: 'WeChat accepted the AppSecret', errcode: 0 }),
   'Auth/ListUsers': () => ({ users: [], more: false }),
   'Audit/ReadAudit': () => ({ entries: [] }),
   'Data/Execute': ({ find }) => ({

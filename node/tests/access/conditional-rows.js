@@ -70,6 +70,7 @@ const CREATING = {
   'Operators/AddOperator': { read: OPERATORS, message: (n) => ({ name: 'newcomer', password: PASSWORD, roles: [{ role: n ? 'owner' : 'viewer' }] }) },
   'Storage/Put': { read: ['Storage/Stat', { env, path: 'put' }], message: (n) => ({ env, file: { path: 'put', condition: absent }, content: base64(`${n}`) }) },
   'Storage/Copy': { read: ['Storage/Stat', { env, path: 'copy' }], message: (n) => ({ env, from: n ? 'put' : 'id.gif', to: { path: 'copy', condition: absent } }) },
+  'FileMoves/MoveFile': { read: ['Storage/Stat', { env, path: 'moved' }], message: (n) => ({ env, from: n ? 'put' : 'copy', to: 'moved' }) },
   'Data/Execute create_collection': { read: data({ listIndexes: { collection: 'notes' } }), message: () => ({ env, createCollection: { collection: 'notes' } }) },
   'Data/Execute insert': { read: data({ find: { collection: 'notes' } }), message: (n) => ({ env, insert: { collection: 'notes', documents: [{ _id: 'a', n }] } }) },
   'Data/Execute rename_collection': {

@@ -78,6 +78,12 @@ test('a reference shows, finds and accepts the documents of another collection b
   const save = (classId) => use('SaveFormRow', { previous: { _id: 'a', classId: 'y' }, values: { classId } });
   await assert.rejects(save('7'), INVALID);
   assert.deepEqual((await save(7)).row.classId, { $numberInt: '7' });
+
+  await cli('db', 'collection', 'drop', classes, '--yes');
+  const dropped = { message: new RegExp(`refers to collection .${classes}., which no longer exists`) };
+  await assert.rejects(list({ targetsOf: 'classId' }), dropped);
+  await assert.rejects(use('SaveFormRow', { previous: { _id: 'b', classId: 7 }, values: { classId: 'y' } }), dropped);
+  assert.deepEqual((await list({ search: 'ann' })).rows.map((row) => row._id), ['a']);
 });
 
 test('a form keeps the times of the CMS current, in their stored types', async () => {

@@ -2738,6 +2738,18 @@ export interface MoveEnvironmentRequest {
   dryRun?: boolean | undefined;
 }
 
+export interface MoveFileRequest {
+  env?: string | undefined;
+  from?: string | undefined;
+  /** Move only this version; empty = the current version. */
+  fromVersion?: string | undefined;
+  to?: string | undefined;
+  /** Make a file at `to` a deleted file. Otherwise such a file refuses the move. */
+  replaces?: boolean | undefined;
+}
+
+export type MoveFileResponse = Record<string, never>;
+
 /** A file to create. */
 export interface NewStoredFile {
   path?: string | undefined;
@@ -5196,6 +5208,8 @@ export interface Methods {
   'Documents/Execute': { request: DocumentsRequest; answer: DocumentsResponse };
   /** Returns the links that `getTempFileURL` gives when the rules let every user read files. */
   'FileLinks/GetLastingLinks': { request: GetLastingLinksRequest; answer: GetLastingLinksResponse };
+  /** Gives a file another path in one step. The old path is not listed as deleted. */
+  'FileMoves/MoveFile': { request: MoveFileRequest; answer: MoveFileResponse };
   /**
    * Removes deleted files, which can then no longer be restored. Every node then frees the space of all content that
    * nothing references, also if no file matched. That usually takes less than a minute after the response.

@@ -20,6 +20,11 @@ test('a known cause is written with its parameters, which stay as they are', () 
   expect(translate({ cause })).toEqual({ text: '集合“{{index}} $&”的唯一索引“phone_1”中已有相同的值。', isGeneral: false });
 });
 
+test('a wrong password of a repository is named', () => {
+  const cause = { kind: 'repository_password_wrong', parameters: {} };
+  expect(translate({ code: 'unknown', cause })).toEqual({ text: expect.stringContaining('密码'), isGeneral: false });
+});
+
 test('a nested cause is translated if it is known', () => {
   const outer = { kind: 'rule_syntax', parameters: { position: '7', cause: 'expected x' } };
   const cause = { kind: 'rule_symbol', parameters: { expected: '==', found: '=' } };

@@ -160,6 +160,7 @@ test('files are found, copied, moved, described, deleted and restored', async ({
   await form.getByRole('button', { name: 'Move', exact: true }).click();
   await expect(page.getByText('2 files moved')).toBeVisible();
   expect(await pathsIn(call, folder)).toEqual(['3.md', 'copy of 2.txt', 'folder-z/1.txt', 'folder-z/y/2.txt']);
+  expect((await call('Storage/ListDeleted', { env, prefix: `${folder}/` })).files).toEqual([]);
 
   await choose(page, 'folder-z');
   await page.keyboard.press('Delete');

@@ -251,3 +251,16 @@ test('the conversion endpoints need a role that may use the data', async ({ requ
     expect((await request.post(url, { data: '{}', headers })).status()).toBe(403);
   }
 });
+
+test('a corrected file of the same name gets a new preview', async ({ page }, info) => {
+  const path = info.outputPath('rows.jsonl');
+  await writeFile(path, '{"name": "mistyped"}');
+  await signIn(page);
+  const dialog = await choose(page, await newCollection(await apiOf()), path);
+  await expect(dialog).toContainText('mistyped');
+  // A browser reports no change if the input still holds the chosen path.
+  await expect(page.locator('input[type=file]')).toHaveValue('');
+  await writeFile(path, '{"name": "corrected"}');
+  await page.locator('input[type=file]').setInputFiles(path);
+  await expect(dialog).toContainText('corrected');
+});

@@ -3,12 +3,25 @@ import type { EraseUserRequest } from '../../src/api/types.ts';
 import { expect, expectFits, test } from '../console.ts';
 import { dataTools } from '../dataTools.ts';
 import { asOperator, Failure, fake } from '../fake.ts';
+import { deleted } from '../lifecycle.ts';
 import { policy } from '../policy.ts';
 import { status } from '../status.ts';
+import { answers as access } from '../views/access.ts';
 import { answers as functions } from '../views/functions.ts';
-import { answers as users } from '../views/users.ts';
+import { lin, answers as users } from '../views/users.ts';
 
 const described = (...documents: Record<string, unknown>[]) => ({ id: 0, leader: '', described: { documents } });
+
+const quotaRefusal = {
+  fix: 'raise_quota',
+  subject: 'env.calls_per_day',
+  reason: '',
+  caution: '',
+  count: 3,
+  lastAtMs: 1,
+  requestId: '',
+  edits: [],
+};
 
 test('a status that cannot be read is not replaced by the last one', async ({ page, allowed }) => {
   allowed.push(/504/);
@@ -22,6 +35,66 @@ test('a status that cannot be read is not replaced by the last one', async ({ pa
   await expect(page.getByRole('link', { name: 'The status cannot be read' })).toBeVisible();
   await expect(page.getByText('The cluster remains available')).toHaveCount(0);
   await expect(page.getByRole('link', { name: /^Up Node/ })).toHaveCount(0);
+});
+
+test('without a majority, the status is shown after the access token has expired', async ({ page, allowed }) => {
+  allowed.push(/504/);
+  await fake(page, {
+    'Operators/Refresh': () => new Failure(504, { code: 'deadline_exceeded', message: 'no majority' }),
+    'Cluster/Status': () => ({ ...status({ down: [2, 3] }), healthy: false }),
+  });
+  await asOperator(page);
+  await page.clock.setFixedTime(Date.now() + 3_600_000);
+  await page.goto('demo/cluster');
+  await expect(page.getByRole('link', { name: /^1 of 3 nodes are up/ })).toBeVisible();
+  await expect(page.getByText('The cluster remains available')).toHaveCount(0);
+});
+
+test('a role in a deleted environment keeps its scope', async ({ page }) => {
+  await fake(page, { ...access, 'Cluster/ListEnvironments': () => ({ environments: [{ name: 'demo', group: 1 }] }) });
+  await asOperator(page);
+  await page.goto('demo/access/operators/chen.wei');
+  await page.getByRole('button', { name: 'Change roles' }).click();
+  await expect(page.getByRole('dialog').getByLabel('Scope').nth(1).locator('option:checked')).toHaveText('staging (deleted)');
+});
+
+test('the home page of a deleted environment leads to its restore', async ({ page, allowed }) => {
+  allowed.push(/404/);
+  await fake(page, {
+    'Data/Execute': () => new Failure(404, { code: 'not_found', message: 'environment `demo` does not exist' }),
+    'Deletions/ListDeletedEnvironments': () => ({ environments: [deleted('demo')] }),
+  });
+  await asOperator(page);
+  await page.goto('demo');
+  await page.getByRole('link', { name: 'Restore it' }).click();
+  await expect(page.getByRole('button', { name: 'Restore demo' })).toBeVisible();
+});
+
+test('the home page lists calls that failed on a quota', async ({ page }) => {
+  await fake(page, { 'Traces/ListRefusals': () => ({ refusals: [quotaRefusal], omitted: 0, silentNodes: [] }) });
+  await asOperator(page);
+  await page.goto('demo');
+  await expect(page.getByText('Quotas that were used up')).toBeVisible();
+  await expect(page.getByText('No request has failed so far')).toHaveCount(0);
+});
+
+test('an AppSecret that is not verified is pointed out when the page is opened', async ({ page }) => {
+  await fake(page, {
+    ...users,
+    'Wechat/VerifyAppSecret': () => ({ verdict: 'blocked', message: 'the address is not allowed', errcode: 40_164 }),
+  });
+  await asOperator(page);
+  await page.goto('demo/wechat');
+  await expect(page.getByText('The AppSecret of wx8f3a1c05d2e97b64 is not verified')).toBeVisible();
+});
+
+test('the removal of a WeChat identity names its effect', async ({ page }) => {
+  const addresses = [{ address: 'wechat:oLin', isFormer: false, changedAtMs: 1 }];
+  await fake(page, { ...users, 'UserAddresses/ListUserAddresses': () => ({ uid: lin.uid, addresses }) });
+  await asOperator(page);
+  await page.goto(`demo/users/${lin.uid}`);
+  await page.getByRole('button', { name: 'Remove address' }).click();
+  await expect(page.getByRole('dialog')).toContainText('The next sign-in with this account creates a new user');
 });
 
 test('an operator gets her present roles, and can leave if they open no environment', async ({ page }) => {
@@ -140,19 +213,9 @@ test('a unique index over duplicates names two documents, and the missing field'
 
 test('doctor counts what did not work, as the command line does', async ({ page }) => {
   const finding = { check: 'development_cluster', node: 0, env: '', subject: '', problem: '', fix: '' };
-  const refusal = {
-    fix: 'raise_quota',
-    subject: 'env.calls_per_day',
-    reason: '',
-    caution: '',
-    count: 3,
-    lastAtMs: 1,
-    requestId: '',
-    edits: [],
-  };
   await fake(page, {
     'Doctor/Diagnose': () => ({ findings: [finding] }),
-    'Traces/ListRefusals': ({ env }) => ({ refusals: env === 'demo' ? [refusal] : [], omitted: 0, silentNodes: [] }),
+    'Traces/ListRefusals': ({ env }) => ({ refusals: env === 'demo' ? [quotaRefusal] : [], omitted: 0, silentNodes: [] }),
   });
   await asOperator(page);
   await page.goto('demo/doctor');

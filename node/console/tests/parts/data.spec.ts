@@ -144,7 +144,12 @@ test('a bulk update asks about triggers, and says how far it came', async ({ pag
   } as const;
   let parts = 0;
   await fake(page, {
-    ...documentAnswers(({ update }) => update && (parts++ ? { failure } : { updated: { matched: 1000, modified: 1000 } })),
+    ...documentAnswers(({ count, find, update }) => {
+      if (count) return { counted: { count: 2000 } };
+      if (find?.projection)
+        return { found: { documents: Array.from({ length: 2000 }, (_, at) => ({ _id: `d${at}` })), next: '' } };
+      return update && (parts++ ? { failure } : { updated: { matched: 1000, modified: 1000 } });
+    }),
     'Bulk/CheckWrite': () => ({ matched: 2000, modified: 2000, triggers: [{ function: 'notify', name: 'paid', runs: 51 }] }),
   });
   await asOperator(page);
@@ -162,6 +167,18 @@ test('a bulk update asks about triggers, and says how far it came', async ({ pag
   await expect(page.getByText('The task stopped after changing 1,000 documents.')).toBeVisible();
   await expect(page.getByText('the price is a string')).toBeVisible();
   expect(choices.filter(Boolean)).toEqual(['skip', 'skip']);
+});
+
+test('a bulk action on more documents than can be listed is refused', async ({ page }) => {
+  const asked = await open(page);
+  await expect(page.getByText('1,000,000 documents')).toBeVisible();
+  await page.getByRole('checkbox', { name: 'Select all' }).check();
+  for (const name of ['Update', 'Delete']) {
+    await page.getByRole('button', { name, exact: true }).click();
+    await expect(page.getByRole('dialog', { name: 'Too many documents' })).toContainText('Narrow the filter');
+    await page.keyboard.press('Escape');
+  }
+  expect(asked.filter(({ update, remove }) => update ?? remove)).toEqual([]);
 });
 
 test('the bar shows the filter in force, and an invalid row is refused', async ({ page }) => {

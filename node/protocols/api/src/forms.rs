@@ -251,7 +251,8 @@ impl Forms for FormService {
     async fn list_form_rows(&self, request: Request<proto::ListFormRowsRequest>) -> Reply<proto::ListFormRowsResponse> {
         let message = request.get_ref();
         let rows = self.open(&request, "ListFormRows", &message.env, &message.collection).await?;
-        let rows = if message.targets_of.is_empty() { rows } else { rows.targets(&message.targets_of)? };
+        let rows =
+            if message.targets_of.is_empty() { rows } else { rows.existing_targets(&message.targets_of).await? };
         rows.list(message).await.map(Response::new)
     }
 

@@ -49,6 +49,7 @@ impl GrpcServices {
             .add_service(self.data.feed_server())
             .add_service(self.data.into_server());
         let routes = self.cluster.mount(data);
+        let file_moves = self.storage.move_server();
         let purge = self.storage.purge_server(self.backups.cluster.clone());
         let services = self
             .backups
@@ -59,6 +60,7 @@ impl GrpcServices {
             .add_service(self.auth.into_server())
             .add_service(self.operators.into_server())
             .add_service(self.audit.into_server())
+            .add_service(file_moves)
             .add_service(purge)
             .add_service(self.storage.into_server())
             .add_service(self.file_links.into_server())

@@ -4,6 +4,7 @@
 //! returned as a status with its code and retry advice. End users have separate endpoints.
 
 mod limits;
+pub(crate) mod moves;
 pub(crate) mod purge;
 pub(crate) mod wire;
 

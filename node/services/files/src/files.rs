@@ -342,6 +342,53 @@ impl Files {
         Ok(record)
     }
 
+    /// Moves the file `from`, if it meets its condition, in one change that leaves no deleted file. A file at `to` refuses
+    /// the move, or with `replaces` becomes a deleted file.
+    pub async fn rename(
+        &self,
+        scope: &Scope,
+        (from, condition): (&FilePath, &Condition),
+        to: &FilePath,
+        replaces: bool,
+    ) -> StorageResult<()> {
+        if from.as_str() == to.as_str() {
+            return Err(StorageError::Invalid(format!("cannot move `{from}` onto itself; name another path")));
+        }
+        let store = &self.inner.store;
+        for _ in 0..ATTEMPTS_MAX {
+            let source = store.get::<FileRecord>(scope, FILES, from.as_str()).await?;
+            let source = source.ok_or_else(|| StorageError::NotFound(from.to_string()))?;
+            if !holds(condition, &source.record) {
+                return Err(StorageError::ConditionFailed(from.to_string()));
+            }
+            let mut changes = Changes::default();
+            match store.get::<FileRecord>(scope, FILES, to.as_str()).await? {
+                None => changes.expect_none(FILES, to.as_str()),
+                Some(_) if !replaces => return Err(StorageError::Exists(to.to_string())),
+                Some(replaced) => {
+                    changes.expect_id(FILES, to.as_str(), &replaced);
+                    self.retain(&mut changes, &replaced.record)?;
+                }
+            }
+            // Collection reads the files by path, so it may pass the new one before the move and the old one after it.
+            let pinned = self.inner.blobs.begin();
+            self.pin_content(pinned.upload(), &source.record.content).await?;
+            let moved = FileRecord {
+                path: to.to_string(),
+                version: new_version(),
+                modified_at_ms: self.inner.clock.now_unix_ms(),
+                ..source.record.clone()
+            };
+            changes.expect_id(FILES, from.as_str(), &source);
+            changes.remove(FILES, from.as_str());
+            changes.put(FILES, to.as_str(), &moved)?;
+            if store.commit(scope, changes).await? {
+                return Ok(());
+            }
+        }
+        Err(busy(from))
+    }
+
     /// Checks every content of an environment against the holders of its chunks, has what is missing repaired, and counts
     /// what nodes keep that nothing names. With `deep` every copy is read.
     pub async fn verify(
@@ -383,7 +430,7 @@ impl Files {
                 .map_err(|_| StorageError::TooLarge { bytes_max: self.inner.limits.file_bytes_max })?,
             content_type: new.content_type.clone().unwrap_or_else(|| media_type(&new.path)),
             etag,
-            version: hex::encode(rand::random::<[u8; 16]>()),
+            version: new_version(),
             owner: new.owner.clone(),
             metadata: new.metadata.clone(),
             modified_at_ms: self.inner.clock.now_unix_ms(),
@@ -443,6 +490,10 @@ impl Files {
         changes.put(FILES, path, record)?;
         Ok(())
     }
+}
+
+fn new_version() -> String {
+    hex::encode(rand::random::<[u8; 16]>())
 }
 
 fn holds(condition: &Condition, record: &FileRecord) -> bool {
@@ -529,6 +580,26 @@ mod tests {
         assert_eq!(files.deleted(&scope, "", "", 10).await.expect("listed").files.len(), 1);
         assert_eq!(files.delete(&scope, &new_file("a").path, Condition::None).await, Ok(true));
         assert_eq!(files.restore(&scope, &first.version).await.expect("restored"), first);
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_move_deletes_only_the_file_that_it_replaces() {
+        let bed = Fixture::new(1).await;
+        let (files, scope) = (&bed.nodes[0].files, cluster_fixture::scope());
+        let [a, b, c] = ["a", "b", "c"].map(|name| new_file(name).path);
+        let moved = files.put(&scope, new_file("a"), &b"moved"[..]).await.expect("stored");
+        let other = files.put(&scope, new_file("c"), &b"other"[..]).await.expect("stored");
+        let (any, read) = (Condition::None, Condition::Version(moved.version.clone()));
+        assert_eq!(files.rename(&scope, (&a, &read), &b, false).await, Ok(()));
+        assert_eq!(files.stat(&scope, &a).await, Ok(None));
+        let stale = files.rename(&scope, (&b, &read), &a, false).await;
+        assert_eq!(stale, Err(StorageError::ConditionFailed("b".to_owned())));
+        assert_eq!(files.rename(&scope, (&b, &any), &c, false).await, Err(StorageError::Exists("c".to_owned())));
+        assert!(files.rename(&scope, (&b, &any), &b, true).await.is_err());
+        assert_eq!(files.rename(&scope, (&b, &any), &c, true).await, Ok(()));
+        assert_eq!(files.stat(&scope, &c).await.expect("read").expect("there").etag, moved.etag);
+        let deleted = files.deleted(&scope, "", "", 10).await.expect("listed").files;
+        assert_eq!(Vec::from_iter(deleted.into_iter().map(|one| one.id)), [other.version]);
     }
 
     #[test]

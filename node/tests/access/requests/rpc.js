@@ -202,6 +202,7 @@ const ofEnvironment = {
 
   'FileLinks/GetLastingLinks': { message: { paths: ['id.gif'] } },
   'Workbooks/GetWorkbookKey': { message: { salt: 'salt' } },
+  'FileMoves/MoveFile': { prepare: newFile, message: (from) => ({ from, to: newName() }) },
   'FilePurge/PurgeFiles': { message: { dryRun: true } },
 
   'Forms/ListForms': { shows: /"goods"/ },

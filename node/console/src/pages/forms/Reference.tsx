@@ -37,6 +37,7 @@ function useTarget({ env, collection }: Form, field: FormField, id: string): { l
   const { data, error } = useCall('Forms/ListFormRows', request, { staleMs: STALE_MS });
   const target = data?.rows[0];
   if (target) return { label: labelOfTarget(target), exists: true };
+  if (error?.known?.kind === 'form_targets_dropped') return { label: t('reference.dropped'), exists: false };
   return { label: data ? t('reference.gone') : error ? t('reference.unread') : '…', exists: false };
 }
 

@@ -2,6 +2,8 @@
 
 use bson::{Bson, Document, doc};
 use tonic::Status;
+use yunbase_base::system_store::is_missing;
+use yunbase_docdb_core::op::Op;
 
 use super::definition::is_id;
 use super::rows::{Rows, decode};
@@ -22,13 +24,34 @@ impl Rows<'_> {
         })
     }
 
+    async fn is_dropped(&self) -> Result<bool, Status> {
+        match self.execute(Op::ListIndexes { collection: self.collection() }).await {
+            Ok(_) => Ok(false),
+            Err(failure) if is_missing(&failure) => Ok(true),
+            Err(failure) => Err(self.refusal(failure)),
+        }
+    }
+
+    /// Like [`Self::targets`], but says so if their collection has been dropped or renamed since the form was saved.
+    pub(super) async fn existing_targets(&self, name: &str) -> Result<Self, Status> {
+        let targets = self.targets(name)?;
+        if !Box::pin(targets.is_dropped()).await? {
+            return Ok(targets);
+        }
+        let field = self.form.field(name).map_err(Status::invalid_argument)?;
+        let (label, collection) = (field.label(), targets.collection());
+        Err(Status::failed_precondition(format!(
+            "`{label}` refers to collection `{collection}`, which no longer exists; ask a developer to restore it or to change the form"
+        )))
+    }
+
     /// Refuses a reference to a document that does not exist.
     pub(super) async fn check_targets(&self, values: &Document) -> Result<(), Status> {
         for field in self.form.references() {
             let Some(id) = values.get(&field.name).filter(|id| **id != Bson::Null) else {
                 continue;
             };
-            if self.targets(&field.name)?.count(&doc! { "_id": { "$eq": id } }).await? == 0 {
+            if self.existing_targets(&field.name).await?.count(&doc! { "_id": { "$eq": id } }).await? == 0 {
                 let label = field.label();
                 return Err(Status::invalid_argument(format!(
                     "`{label}` names a document that does not exist; choose another"
@@ -43,6 +66,10 @@ impl Rows<'_> {
         let (mut named, mut stopped_early) = (Named::new(), false);
         for field in self.form.references() {
             let targets = self.targets(&field.name)?;
+            // A dropped collection has no labels, and the other fields can still be searched.
+            if words.is_empty() || targets.is_dropped().await? {
+                continue;
+            }
             for word in words {
                 let filter = search::filter(&targets.form.fields, &[*word], &Named::new());
                 let filter = filter.map_err(Status::invalid_argument)?;

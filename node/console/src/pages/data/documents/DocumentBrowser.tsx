@@ -124,7 +124,7 @@ export function DocumentBrowser({ query, names, ends, isPending, onChange }: Doc
         onSelect={onSelect}
         onClearSort={() => onChange({ sort: '' })}
         onOpen={(is) => (is === 'new' ? create() : setOpen({ is }))}
-        onRemove={() => remove.askMany(selection, count, documents.isCounted)}
+        onRemove={() => remove.askMany(selection, count)}
       />
       <TaskBar env={env} collection={collection} />
       {rows.error !== undefined && <ErrorNote error={rows.error} onRetry={rows.retry} />}
@@ -207,7 +207,6 @@ export function DocumentBrowser({ query, names, ends, isPending, onChange }: Doc
         <UpdateDialog
           chosen={{ env, find, selection }}
           count={selectedCount(selection, count)}
-          isExact={documents.isCounted || !selection.all}
           onStart={() => onSelect(NOTHING)}
           onClose={close}
         />

@@ -11,14 +11,15 @@ import { encode, encodeDocument, type Value } from '@/values/value';
 import { idOf } from './id';
 import { findOf, type Query } from './query';
 import { startTask } from './tasks';
-import { isOpenEnded, Listed, type Target } from './transfer/Listed';
+import { type Asked, Listed } from './transfer/Listed';
 import { removeDocuments } from './transfer/removeDocuments';
+import type { Target } from './transfer/walk';
 
 export interface Remove {
   /** Removes a document at once; it can be brought back for a moment. */
   one: (document: Value) => void;
-  /** Asks before what is chosen of the matches is removed. `isCounted`: `count` is not only a lower bound. */
-  askMany: (selection: Selection, count: number, isCounted: boolean) => void;
+  /** Asks before what is chosen of the matches is removed. */
+  askMany: (selection: Selection, count: number) => void;
   /** Has to stand somewhere on the page. */
   dialog: ReactNode;
 }
@@ -35,7 +36,7 @@ export interface RemoveOptions {
 
 export function useRemove({ env, query, refresh, onRemoved, onStart }: RemoveOptions): Remove {
   const { t } = useTranslation('data');
-  const [asked, setAsked] = useState<Target>();
+  const [asked, setAsked] = useState<Asked>();
   const { collection } = query;
   const remedy = useTranslation('history').t('remedy');
 
@@ -58,11 +59,11 @@ export function useRemove({ env, query, refresh, onRemoved, onStart }: RemoveOpt
     },
   );
 
-  const start = async ({ chosen, count }: Target) => {
+  const start = async (target: Target) => {
     onStart();
     // The work goes on behind the question, where it can be seen and stopped.
     void startTask({ env, collection, label: t('remove.label') }, async (control) => {
-      const removed = await removeDocuments(chosen, count, control);
+      const removed = await removeDocuments(target, control);
       return { text: t('remove.done', { count: removed }) };
     });
   };
@@ -75,15 +76,14 @@ export function useRemove({ env, query, refresh, onRemoved, onStart }: RemoveOpt
       title={t('remove.title')}
       name={collection}
       losses={[
-        t(target.isExact ? 'remove.losses' : 'remove.lossesAtLeast', { count: target.count }),
-        ...(target.chosen.selection.all && query.filter.fields.length
+        t('remove.losses', { count: target.ids.length }),
+        ...(target.selection.all && query.filter.fields.length
           ? [
               <>
                 {t('remove.matching')} <Text code>{toLine(query.filter)}</Text>
               </>,
             ]
           : []),
-        ...(isOpenEnded(target.chosen) ? [t('openEnded')] : []),
       ]}
       remedy={remedy}
       action={t('remove.action')}
@@ -92,11 +92,10 @@ export function useRemove({ env, query, refresh, onRemoved, onStart }: RemoveOpt
   );
   return {
     one: (document) => remove.mutate(document),
-    askMany: (selection, total, isCounted) =>
+    askMany: (selection, total) =>
       setAsked({
         chosen: { env, find: findOf(query), selection },
         count: selectedCount(selection, total),
-        isExact: isCounted || !selection.all,
       }),
     dialog: asked && (
       <Listed {...asked} onClose={close}>

@@ -38,8 +38,11 @@ export async function copyFile(env: string, from: StoredFile, path: string, repl
 
 /** Gives a file another name instead of its own. */
 export async function moveFile(env: string, from: StoredFile, path: string, replaces: boolean): Promise<void> {
-  await copyFile(env, from, path, replaces);
-  await deleteFile(env, from);
+  try {
+    await call('FileMoves/MoveFile', { env, from: from.path, fromVersion: from.version, to: path, replaces });
+  } catch (error) {
+    if (!isUnknown(error) || (await present(env, from.path)) || (await present(env, path))?.etag !== from.etag) throw error;
+  }
 }
 
 /** Brings a deleted file back. */

@@ -17,7 +17,7 @@ import { RelativeTime } from '@/ui/figures';
 import { Table } from '@/ui/Table';
 import { Text } from '@/ui/Text';
 import { Method } from './Method';
-import { SecretVerdict, type Verdict } from './SecretVerdict';
+import { keepVerdict, SecretVerdict, SecretWarning, type Verdict } from './SecretVerdict';
 
 const APPID = /^[\w-]{1,64}$/;
 const REFRESHES = ['Auth/ListWechat'] as const;
@@ -33,9 +33,12 @@ export function Wechat() {
   const refusal = whyNot('login.change');
   const close = () => setAsks(undefined);
   const [verdict, setVerdict] = useState<Verdict>();
-  const verify = useChange(async (appid: string) => ({ ...(await call('Wechat/VerifyAppSecret', { env, appid })), appid }), {
-    onDone: setVerdict,
-  });
+  const verify = useChange(
+    async (appid: string) => keepVerdict(env, appid, await call('Wechat/VerifyAppSecret', { env, appid })),
+    {
+      onDone: setVerdict,
+    },
+  );
   return (
     <Method
       setting="sign_in.wechat"
@@ -93,7 +96,13 @@ export function Wechat() {
           )}
         />
       )}
-      {verdict && apps.some(({ appid }) => appid === verdict.appid) && <SecretVerdict of={verdict} />}
+      {apps.map(({ appid }) =>
+        verdict?.appid === appid ? (
+          <SecretVerdict key={appid} of={verdict} />
+        ) : (
+          !refusal && <SecretWarning key={appid} env={env} appid={appid} />
+        ),
+      )}
       {asks?.for === 'secret' && (
         <SetSecret app={apps.find(({ appid }) => appid === asks.appid)} onSaved={setVerdict} onClose={close} />
       )}
@@ -123,7 +132,7 @@ function SetSecret({ app, onSaved, onClose }: SetSecretProps) {
     const answer = await call('Wechat/VerifyAppSecret', request);
     if (answer.verdict === 'invalid') throw new Error(`${t('signIn.wechat.notSaved')}\n${answer.message}`);
     await send('Auth/SetWechat', request, { repeatable: true });
-    return { ...answer, appid };
+    return keepVerdict(env, appid, answer);
   };
   const set = useChange(save, {
     refreshes: [...REFRESHES],

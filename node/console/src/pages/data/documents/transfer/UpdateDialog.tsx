@@ -10,10 +10,11 @@ import { fromText } from '@/values/parse';
 import { encodeDocument } from '@/values/value';
 import { TriggerChoice } from '../TriggerChoice';
 import { startTask } from '../tasks';
-import { isOpenEnded, Listed, type Target } from './Listed';
+import { type Asked, Listed } from './Listed';
 import { checkUpdate, updateDocuments } from './updateDocuments';
+import type { Target } from './walk';
 
-export interface UpdateDialogProps extends Target {
+export interface UpdateDialogProps extends Asked {
   onStart: () => void;
   onClose: () => void;
 }
@@ -37,10 +38,10 @@ class Undecided extends Error {}
 
 /** Asks for one change and applies it to all chosen documents. */
 export function UpdateDialog({ onStart, ...props }: UpdateDialogProps) {
-  return <Listed {...props}>{(target) => <Question {...target} onStart={onStart} onClose={props.onClose} />}</Listed>;
+  return <Listed {...props}>{(target) => <Question target={target} onStart={onStart} onClose={props.onClose} />}</Listed>;
 }
 
-function Question({ chosen, count, isExact, onStart, onClose }: UpdateDialogProps) {
+function Question({ target, onStart, onClose }: { target: Target } & Pick<UpdateDialogProps, 'onStart' | 'onClose'>) {
   const { t } = useTranslation('data');
   const [text, setText] = useState('{\n  \n}');
   const update = updateOf(text);
@@ -58,18 +59,18 @@ function Question({ chosen, count, isExact, onStart, onClose }: UpdateDialogProp
   };
   const start = async () => {
     if (!update) return;
-    const running = await checkUpdate(chosen, update);
+    const running = await checkUpdate(target, update);
     setTriggers(running);
     if (running.length && !choice) throw new Undecided();
     onStart();
-    void startTask({ env: chosen.env, collection: chosen.find.collection ?? '', label: t('update.label') }, async (control) => ({
-      text: t('update.done', { count: await updateDocuments(chosen, { update, triggers: choice }, count, control) }),
+    void startTask({ env: target.env, collection: target.find.collection ?? '', label: t('update.label') }, async (control) => ({
+      text: t('update.done', { count: await updateDocuments(target, { update, triggers: choice }, control) }),
     }));
   };
   return (
     <FormDialog
       width="medium"
-      title={t(isExact ? 'update.title' : 'update.titleAtLeast', { count })}
+      title={t('update.title', { count: target.ids.length })}
       action={t('update.action')}
       whyNot={whyNot()}
       isShownAtField={(error) => error instanceof Undecided}
@@ -77,7 +78,6 @@ function Question({ chosen, count, isExact, onStart, onClose }: UpdateDialogProp
       onClose={onClose}
     >
       <p>{t('update.text')}</p>
-      {isOpenEnded(chosen) && <Note tone="warn">{t('openEnded')}</Note>}
       <JsonEditor label={t('update.fields')} lines={8} value={text} onChange={edit} />
       <TriggerChoice triggers={triggers} value={choice} onChange={setChoice} />
       <Note>{t('update.checked', { remedy })}</Note>

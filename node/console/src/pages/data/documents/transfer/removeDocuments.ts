@@ -2,23 +2,20 @@ import { database } from '@/api/database';
 import { newOperation } from '@/api/operation';
 import type { Control } from '../tasks';
 import { reportStop } from './stopped';
-import { type Chosen, walkIds } from './walk';
+import { partsOf, type Target } from './walk';
 
 /**
  * Removes what is chosen, in parts, so that it can be followed and stopped. A document that does not match any more when its
  * turn comes stays. Answers how many are gone.
  */
-export async function removeDocuments(chosen: Chosen, total: number, { signal, goesOn }: Control): Promise<number> {
-  const { env, find, selection } = chosen;
-  const { collection, filter = {} } = find;
-  const own = database(env, newOperation());
+export async function removeDocuments(target: Target, { goesOn }: Control): Promise<number> {
+  const { collection } = target.find;
+  const own = database(target.env, newOperation());
   let removed = 0;
   try {
-    for await (const part of walkIds(chosen, signal)) {
-      const ids = { _id: { $in: part } };
-      const both = selection.all ? { $and: [filter, ids] } : ids;
-      removed += (await own.remove({ collection, filter: both, multi: true })).removed;
-      if (!(await goesOn({ documents: removed, share: total ? removed / total : undefined }))) break;
+    for (const { filter, covered } of partsOf(target)) {
+      removed += (await own.remove({ collection, filter, multi: true })).removed;
+      if (!(await goesOn({ documents: removed, share: covered / target.ids.length }))) break;
     }
   } catch (error) {
     throw reportStop(error, removed);

@@ -2,13 +2,14 @@
 import { database, type OperationInput } from '@/api/database';
 import type { BsonDocument } from '@/api/types';
 import { isSelected, type Selection } from '@/ui/grid/selection';
+import { stringifyJson } from '@/values/json';
 import { decode, encode } from '@/values/value';
 import { keyOf, readId } from '../id';
 
 /** As many as the database answers with at once. */
 export const PART_MAX = 1_000;
 
-/** So many `_id`s are read in a few seconds, and take a few megabytes. */
+/** The most documents of a bulk action. So many `_id`s are read in a few seconds, and take a few megabytes. */
 export const LISTED_MAX = 100_000;
 
 /** What is chosen of the matches of a query. */
@@ -16,8 +17,12 @@ export interface Chosen {
   env: string;
   find: OperationInput<'find'>;
   selection: Selection;
-  /** The `_id`s that all matches had when the user was asked. Documents that have come to match since are not chosen. */
-  listed?: readonly unknown[] | undefined;
+}
+
+/** What an update or a deletion covers. */
+export interface Target extends Chosen {
+  /** The `_id`s that were chosen when the user was asked. Documents that have come to match since are not among them. */
+  ids: readonly unknown[];
 }
 
 /** The documents by their `_id`s. `part` can say what is needed of them, and that fewer are to come at once. */
@@ -42,18 +47,23 @@ export async function* walk(
   }
 }
 
-/** The `_id`s of what is chosen, in parts. */
-export async function* walkIds(chosen: Chosen, signal: AbortSignal): AsyncGenerator<unknown[]> {
-  const { listed } = chosen;
-  if (listed) for (let at = 0; at < listed.length; at += PART_MAX) yield listed.slice(at, at + PART_MAX);
-  else for await (const documents of walk(chosen, signal, { projection: { _id: 1 } })) yield documents.map(({ _id }) => _id);
+/** Lists what is chosen; undefined if that is more than `LISTED_MAX` documents. */
+export async function listTarget(chosen: Chosen, signal: AbortSignal): Promise<Target | undefined> {
+  // A document that is changed meanwhile can move ahead in the index that is being read, where it is found again.
+  const ids = new Map<string, unknown>();
+  for await (const documents of walk(chosen, signal, { projection: { _id: 1 } })) {
+    for (const { _id } of documents) ids.set(stringifyJson(_id), _id);
+    if (ids.size > LISTED_MAX) return undefined;
+  }
+  return { ...chosen, ids: [...ids.values()] };
 }
 
-/** The `_id`s of what is chosen; undefined if there are more than `LISTED_MAX`. */
-export async function listIds(chosen: Chosen, signal: AbortSignal): Promise<unknown[] | undefined> {
-  const listed: unknown[] = [];
-  for await (const ids of walkIds(chosen, signal)) if (listed.push(...ids) > LISTED_MAX) return undefined;
-  return listed;
+/** The filters for the parts of a target, each with the documents up to its end. One that no longer matches is left out. */
+export function* partsOf({ find, selection, ids }: Target): Generator<{ filter: BsonDocument; covered: number }> {
+  for (let at = 0; at < ids.length; at += PART_MAX) {
+    const named = { _id: { $in: ids.slice(at, at + PART_MAX) } };
+    yield { filter: selection.all ? { $and: [find.filter ?? {}, named] } : named, covered: Math.min(at + PART_MAX, ids.length) };
+  }
 }
 
 /** One filter for all that is chosen. */
