@@ -32,6 +32,8 @@ pub(crate) struct Background {
     pub(crate) payments: OnceLock<Box<dyn PaymentBacklog>>,
     /// What timers then wait for.
     pub(crate) progress: Progress,
+    /// How many cores of this machine have been idle lately, if that is known.
+    pub(crate) idle_cores: Box<dyn Fn() -> Option<f64> + Send + Sync>,
 }
 
 impl Background {

@@ -15,8 +15,8 @@
 //!   up, a dead letter records the loss.
 //! * After a pause or an outage, triggers first wait for the payments that are due; see `catch_up`.
 //! * Dropping a collection produces no document changes, and a renamed collection is a different collection.
-//! * **A function that writes to the collection that triggers it triggers itself again.** Nothing stops this loop; a
-//!   trigger is limited to a sustained 200 changes per second so that it cannot also occupy all workers. Give the trigger
+//! * **A function that writes to the collection that triggers it triggers itself again.** Nothing stops this loop; its
+//!   changes are limited to a sustained 200 per second so that it cannot also occupy all workers. Give the trigger
 //!   a filter that excludes the function's own writes, for example `{"seen":{"$exists":false}}`.
 //!
 //! | module | purpose |
@@ -25,13 +25,15 @@
 //! | `matching` | selects the changes that match a trigger |
 //! | `event` | the event that the function receives |
 //! | `ledger` | pending changes, their order, and the position that can be stored |
-//! | `flow` | the rate limit of a trigger |
+//! | `chains` | recognizes changes that triggered calls have led to |
+//! | `flow` | the rate of a trigger |
 //! | `delivery` | attempts and dead letters |
 //! | `log` | one log reader for all triggers of a group |
 //! | `consumer` | one trigger |
 //! | `environment` | the triggers of an environment |
 //! | `unhandled` | dead letters for what a restored trigger had not finished |
 
+mod chains;
 mod consumer;
 mod delivery;
 mod environment;

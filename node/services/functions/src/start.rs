@@ -229,6 +229,7 @@ impl NodeFunctions {
             delayed: Intake { store: store.clone(), keys: keys.clone(), clock: cluster_clock.clone() },
             admission: OnceLock::new(),
         });
+        let processors = parking_lot::Mutex::new(yunbase_load::Processors::default());
         let background = Arc::new(Background {
             store,
             functions: Arc::new(calls.clone()),
@@ -236,6 +237,7 @@ impl NodeFunctions {
             clock: cluster_clock.clone(),
             payments: OnceLock::new(),
             progress: Progress::default(),
+            idle_cores: Box::new(move || processors.lock().idle_cores()),
         });
         Ok(Self { calls, deployer, engine, packages, log, keys, paths, background, cluster_clock, warm_up })
     }

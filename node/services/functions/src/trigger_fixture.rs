@@ -174,6 +174,7 @@ impl Node {
             clock: bed.clone(),
             payments: std::sync::OnceLock::new(),
             progress: Progress::default(),
+            idle_cores: Box::new(|| None),
         });
         let mut node = Self { belief, background, process: None, start, stopping: watch::Sender::new(false) };
         node.restart();

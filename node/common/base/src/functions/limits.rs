@@ -100,7 +100,7 @@ pub const POSITION_PAUSE: Duration = Duration::from_millis(100);
 pub const POSITION_IDLE: Duration = Duration::from_secs(300);
 /// Bytes of such changes after which it is written sooner. The log keeps 256 MiB.
 pub const POSITION_BYTES: usize = 16 << 20;
-/// Changes a second that one trigger takes in the long run, as in CloudBase: a function that sets itself off costs no more.
+/// Changes a second that a trigger takes however busy the machine is, and the most that a chain of triggered writes gets.
 pub const CHANGES_PER_SECOND: u32 = 200;
 /// Changes that it takes at once after a quiet time.
 pub const CHANGES_BURST: u32 = 2000;

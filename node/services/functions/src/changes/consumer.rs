@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use serde_json::json;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout_at};
@@ -16,6 +17,7 @@ use yunbase_docdb_core::change_log::ChangesError;
 use yunbase_docdb_core::kv::StorageError;
 use yunbase_docdb_core::op::{Op, OpReply};
 
+use super::chains::{Chains, author_of};
 use super::delivery::Delivery;
 use super::event::event;
 use super::ledger::{Ledger, PendingChange};
@@ -35,6 +37,7 @@ pub(super) async fn follow(
     background: Arc<Background>,
     env: String,
     log: Arc<SharedLog>,
+    chains: Arc<Mutex<Chains>>,
     id: String,
     ending: CancellationToken,
 ) {
@@ -58,11 +61,12 @@ pub(super) async fn follow(
         ledger: Ledger::at(position),
         handled: background.progress.begin(&env, &id, position),
         matcher: Arc::new(matcher),
-        delivery: Delivery::new(background.clone(), env, record, ending.clone()),
+        delivery: Delivery::new(background.clone(), env, record, chains.clone(), ending.clone()),
         deliveries: JoinSet::new(),
         background,
         scope,
         log,
+        chains,
         kept,
         saved_at: Instant::now(),
         has_ended: false,
@@ -94,6 +98,7 @@ struct Consumer {
     background: Arc<Background>,
     scope: Scope,
     log: Arc<SharedLog>,
+    chains: Arc<Mutex<Chains>>,
     /// The trigger's document as it was last read or written.
     kept: Kept<ChangeRecord>,
     ledger: Ledger,
@@ -134,7 +139,7 @@ impl Consumer {
                     let pause = match self.read().await {
                         Ok(read) => {
                             is_behind = read.has_more || read.as_of < seen;
-                            CHANGES_READ_PAUSE
+                            if read.has_more { std::time::Duration::ZERO } else { CHANGES_READ_PAUSE }
                         }
                         Err(error) => {
                             tracing::warn!(env = self.scope.env, trigger = self.kept.record.id, %error, "failed to read the change log");
@@ -178,10 +183,15 @@ impl Consumer {
             self.has_skipped = true;
             let (matcher, found) = (self.matcher.clone(), read.clone());
             let name = self.kept.record.trigger.name.clone();
+            let (log, chains) = (self.log.clone(), self.chains.clone());
             let judge = move || {
                 let new = found.changes.iter().filter(|(at, _)| *at > after);
                 let wanted = new.filter(|(_, change)| matcher.wants(change));
-                let pending = wanted.map(|(at, change)| PendingChange::new(*at, change, event(&name, change)));
+                let pending = wanted.map(|(at, change)| {
+                    let author = author_of(log.database(), change);
+                    let depth = author.map_or(0, |author| chains.lock().depth(&author, change.now_ms));
+                    PendingChange::new(*at, change, event(&name, change), depth)
+                });
                 pending.collect::<Vec<_>>()
             };
             let wanted = tokio::task::spawn_blocking(judge).await;

@@ -14,7 +14,8 @@ use yunbase_base::functions::call::{Effect, FunctionCall, Source};
 use yunbase_base::functions::limits::{BACKGROUND_CALL_TIME, CHANGES_AT_ONCE, CHANGES_PER_SECOND};
 use yunbase_docdb_core::Position;
 
-use super::flow::RateLimiter;
+use super::chains::{CHAIN_DEPTH, Chains};
+use super::flow::{self, Flow, Turn};
 use super::ledger::PendingChange;
 use super::place;
 use crate::background::{Background, Backoff};
@@ -26,9 +27,19 @@ pub(super) struct Delivery {
     env: String,
     record: ChangeRecord,
     permits: Semaphore,
-    flow: Mutex<RateLimiter>,
+    flow: Mutex<Flow>,
+    chains: Arc<Mutex<Chains>>,
     /// Cancelled to stop new deliveries.
     ending: CancellationToken,
+}
+
+/// A call that counts against the flow of its trigger until it is dropped.
+struct Running<'a>(&'a Mutex<Flow>, Turn);
+
+impl Drop for Running<'_> {
+    fn drop(&mut self) {
+        self.0.lock().end(self.1);
+    }
 }
 
 impl Delivery {
@@ -36,6 +47,7 @@ impl Delivery {
         background: Arc<Background>,
         env: String,
         record: ChangeRecord,
+        chains: Arc<Mutex<Chains>>,
         ending: CancellationToken,
     ) -> Arc<Self> {
         Arc::new(Self {
@@ -43,20 +55,24 @@ impl Delivery {
             env,
             record,
             permits: Semaphore::new(CHANGES_AT_ONCE),
-            flow: Mutex::new(RateLimiter::new(tokio::time::Instant::now())),
+            flow: Mutex::new(Flow::new(tokio::time::Instant::now())),
+            chains,
             ending,
         })
     }
 
     /// Returns the change once it is delivered or dead-lettered; `None` if another node or a later task must handle it.
     pub(super) async fn deliver(self: Arc<Self>, pending: PendingChange) -> Option<PendingChange> {
-        let wait = self.flow.lock().take(tokio::time::Instant::now());
+        let wait = match pending.depth >= CHAIN_DEPTH {
+            true => self.flow.lock().take_chained(tokio::time::Instant::now()),
+            false => Duration::ZERO,
+        };
         if !wait.is_zero() {
             if self.flow.lock().warns(tokio::time::Instant::now()) {
                 tracing::warn!(
                     env = self.env,
                     trigger = self.record.id,
-                    "trigger exceeded {CHANGES_PER_SECOND} changes per second and is throttled to that rate; if the function writes to the collection that triggers it, add a filter that excludes those writes"
+                    "a chain of triggered writes exceeded {CHANGES_PER_SECOND} changes per second and is throttled to that rate; if the function writes to the collection that triggers it, add a filter that excludes those writes"
                 );
             }
             self.pause(wait).await?;
@@ -73,6 +89,7 @@ impl Delivery {
                 place = self.permits.acquire() => place.ok()?,
                 () = self.ending.cancelled() => return None,
             };
+            let running = self.turn().await?;
             match self.stored_position().await {
                 // A restore moves the position past all changes of the data that it replaces.
                 Ok(Some(stored)) if stored >= pending.position => return Some(pending),
@@ -83,7 +100,7 @@ impl Delivery {
                     return None;
                 }
                 Err(error) => {
-                    drop(place);
+                    drop((running, place));
                     tracing::debug!(env = self.env, name, %error, "failed to read a trigger before a delivery; retrying");
                     self.pause(backoff.next()).await?;
                     continue;
@@ -91,8 +108,11 @@ impl Delivery {
             }
             let call = attempt(&self.env, change, failed, pending.event.clone());
             let call = FunctionCall { qualifier: qualifier.clone(), ..call };
+            if let Some(cause) = call.cause {
+                self.chains.lock().note(function, cause, pending.depth, self.background.clock.now_unix_ms());
+            }
             let outcome = self.background.functions.call(call.clone()).await;
-            drop(place);
+            drop((running, place));
             let failure = match outcome {
                 Ok(_) => return Some(pending),
                 Err(failure) => failure,
@@ -112,6 +132,17 @@ impl Delivery {
         };
         self.write_dead_letter(&pending.event, (function, &position), failed, last).await?;
         Some(pending)
+    }
+
+    /// Waits until the flow admits a call; `None` as in [`Self::deliver`].
+    async fn turn(&self) -> Option<Running<'_>> {
+        loop {
+            let turn = self.flow.lock().begin(tokio::time::Instant::now(), &*self.background.idle_cores);
+            match turn {
+                Some(turn) => return Some(Running(&self.flow, turn)),
+                None => self.pause(flow::interval()).await?,
+            }
+        }
     }
 
     /// `None` if the trigger is gone. The replica that has supplied a change also has every deploy that precedes it.

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 use yunbase_base::call::{Failure, ReadLevel};
 use yunbase_base::functions::limits::LOOK_PAUSE;
@@ -10,6 +11,7 @@ use yunbase_base::leadership::Led;
 use yunbase_base::system_store::{SystemStore, record};
 use yunbase_docdb_core::op::FindOp;
 
+use super::chains::Chains;
 use super::consumer;
 use super::log::SharedLog;
 use crate::background::{Background, Tasks};
@@ -23,6 +25,7 @@ pub(super) async fn follow(background: Arc<Background>, led: Led, log: Arc<Share
     let mut running: HashMap<String, (ChangeTrigger, CancellationToken)> = HashMap::new();
     let mut needs_reload = true;
     let mut catch_up = CatchUp::begin(&background, &led);
+    let chains = Arc::new(Mutex::new(Chains::new(background.clock.now_unix_ms())));
     loop {
         needs_reload |= tasks.sweep() || news.has_changed().unwrap_or(false);
         running.retain(|id, _| tasks.has(id));
@@ -52,12 +55,12 @@ pub(super) async fn follow(background: Arc<Background>, led: Led, log: Arc<Share
                         }
                         let ending = CancellationToken::new();
                         let (background, env) = (background.clone(), led.env.clone());
-                        let (log, ends) = (log.clone(), ending.clone());
+                        let (log, chains, ends) = (log.clone(), chains.clone(), ending.clone());
                         let (catch_up, own) = (catch_up.clone(), id.clone());
                         tasks.start(id.clone(), || async move {
                             let may_run = ends.run_until_cancelled(catch_up.before_changes());
                             if may_run.await == Some(true) {
-                                consumer::follow(background, env, log, own, ends).await;
+                                consumer::follow(background, env, log, chains, own, ends).await;
                             }
                         });
                         running.insert(id, (trigger, ending));

@@ -18,13 +18,15 @@ pub(super) struct PendingChange {
     /// The document key.
     pub(super) document: Vec<u8>,
     pub(super) event: Bytes,
+    /// How many triggered calls in a row have led to it.
+    pub(super) depth: u8,
 }
 
 impl PendingChange {
-    pub(super) fn new(position: Position, change: &Change, event: Bytes) -> Self {
+    pub(super) fn new(position: Position, change: &Change, event: Bytes, depth: u8) -> Self {
         let id = change.id().map(bson::RawBson::from);
         let document = id.map(|id| bson::rawdoc! { "": id }.into_bytes());
-        Self { position, document: document.unwrap_or_default(), event }
+        Self { position, document: document.unwrap_or_default(), event, depth }
     }
 }
 
@@ -94,7 +96,7 @@ mod tests {
     use super::*;
 
     fn pending(log_index: u64, document: u8) -> PendingChange {
-        PendingChange { position: at(log_index), document: vec![document], event: Bytes::from_static(b"{}") }
+        PendingChange { position: at(log_index), document: vec![document], event: Bytes::from_static(b"{}"), depth: 0 }
     }
 
     fn at(log_index: u64) -> Position {

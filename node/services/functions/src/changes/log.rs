@@ -9,9 +9,9 @@ use std::sync::Arc;
 use tokio::sync::{Mutex, watch};
 use yunbase_base::functions::limits::{CHANGES_READ_BYTES, CHANGES_READ_MAX, CHANGES_READS_KEPT};
 use yunbase_base::leadership::GroupLog;
-use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Change, Changes, ChangesError};
 use yunbase_docdb_core::kv::StorageError;
+use yunbase_docdb_core::{Database, Position};
 
 /// The change log of a group.
 pub(super) struct SharedLog {
@@ -51,6 +51,10 @@ impl SharedLog {
     /// Whether this is the log of `log`.
     pub(super) fn is_of(&self, log: &Arc<dyn GroupLog>) -> bool {
         std::ptr::addr_eq(Arc::as_ptr(&self.log), Arc::as_ptr(log))
+    }
+
+    pub(super) fn database(&self) -> &Database {
+        self.log.database()
     }
 
     /// Changes whenever there may be something to read.

@@ -9,6 +9,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 use tokio::time::sleep;
+use yunbase_base::functions::limits::{CHANGES_BURST, CHANGES_PER_SECOND};
 use yunbase_base::testing::ENV;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::op::UpdateOp;
@@ -296,21 +297,24 @@ async fn a_deploy_changes_a_trigger_without_losing_changes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_trigger_that_sets_itself_off_is_held_back() {
+async fn changes_that_no_trigger_has_made_are_not_limited_and_share_their_writes_of_the_position() {
     let bed = bed().await;
     let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::ZERO));
     deploy(&bed, &trigger(&KINDS, "", 2)).await;
-    let node = node(&bed, &functions);
-    node.lead(true);
-    let began = tokio::time::Instant::now();
-    for n in 0..4000 {
+    // At the rate of a chain, they would take three seconds.
+    let count = CHANGES_BURST + 3 * CHANGES_PER_SECOND;
+    for n in 0..count.cast_signed() {
         put(&bed, &format!("d{}", n % 100), n).await;
     }
-    while functions.runs().len() < 4000 {
-        sleep(Duration::from_millis(100)).await;
-    }
-    assert!(began.elapsed() >= Duration::from_secs(9), "{:?}", began.elapsed());
-    assert!(began.elapsed() < Duration::from_secs(20), "{:?}", began.elapsed());
+    let (node, written) = (node(&bed, &functions), bed.last_change().log_index);
+    node.lead(true);
+    sleep(Duration::from_secs(10)).await;
+    let runs = functions.runs();
+    assert_eq!(runs.len(), count as usize);
+    // The paused clock advances only while the trigger waits.
+    let waited = runs[runs.len() - 1].began - runs[0].began;
+    assert!(waited < Duration::from_secs(1), "{waited:?}");
+    assert!(bed.last_change().log_index - written < 20);
 }
 
 #[tokio::test(start_paused = true)]
