@@ -26,6 +26,10 @@ use super::{LocalCluster, failed, scope, storage_failed};
 
 const CHANGES_MAX: usize = 10_000;
 const CHANGE_BYTES_MAX: usize = 4 << 20;
+/// A response takes further reads until it has this many bytes. With one read in each, the requests cost a fifth of a backup.
+const DOCUMENT_BYTES_MIN: usize = 2 << 20;
+/// Small documents cost more than their bytes.
+const DOCUMENT_READS_MAX: usize = 8;
 
 pub(super) fn wire(Position { log_index, op }: Position) -> Option<ChangePosition> {
     Some(ChangePosition { log_index, op })
@@ -119,15 +123,22 @@ impl LocalCluster {
             return Err(Status::invalid_argument(message));
         }
         self.files.blobs().note_backup(0);
-        let find = FindOp { after: request.after.to_vec(), ..FindOp::default() };
         let (store, scope) = (self.documents(), scope(env));
-        let found = store.find(&scope, collection, find, ReadLevel::Linearizable);
-        let (documents, next) = found.await.map_err(failed)?;
-        let documents = documents.into_iter().map(|one| document(collection, one));
-        Ok(proto::ReadDocumentsResponse {
-            documents: documents.collect::<Result<_, _>>().map_err(storage_failed)?,
-            next: next.into(),
-        })
+        let (mut documents, mut after, mut bytes) = (Vec::new(), request.after.to_vec(), 0);
+        for _ in 0..DOCUMENT_READS_MAX {
+            let find = FindOp { after, ..FindOp::default() };
+            let (found, next) = store.find(&scope, collection, find, ReadLevel::Linearizable).await.map_err(failed)?;
+            after = next;
+            documents.reserve(found.len());
+            for one in found {
+                bytes += one.as_bytes().len();
+                documents.push(document(collection, one).map_err(storage_failed)?);
+            }
+            if after.is_empty() || bytes >= DOCUMENT_BYTES_MIN {
+                break;
+            }
+        }
+        Ok(proto::ReadDocumentsResponse { documents, next: after.into() })
     }
 
     pub(super) async fn read_changes(

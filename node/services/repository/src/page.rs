@@ -27,8 +27,15 @@ pub(crate) enum Step {
 pub(crate) fn diff(old: &[Item], new: &[Item]) -> Vec<Step> {
     let numbers: HashMap<&Item, u64> = old.iter().zip(0..).collect();
     let mut steps: Vec<Step> = Vec::new();
+    let mut expected = 0_u64;
     for item in new {
-        match (numbers.get(item).copied(), steps.last_mut()) {
+        // Most items follow the one before, and a comparison is much cheaper than a hash.
+        let number = match old.get(expected as usize) == Some(item) {
+            true => Some(expected),
+            false => numbers.get(item).copied(),
+        };
+        expected = number.map_or(expected, |number| number + 1);
+        match (number, steps.last_mut()) {
             (Some(number), Some(Step::Keep { to, .. })) if *to == number => *to += 1,
             (Some(from), _) => steps.push(Step::Keep { from, to: from + 1 }),
             (None, _) => steps.push(Step::Add(item.clone())),

@@ -44,6 +44,10 @@ impl Erased {
         }
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.names.is_empty()
+    }
+
     /// Whether one of the names occurs anywhere in `document`, also inside a path or a text.
     pub(super) fn is_named_in(&self, document: &[u8]) -> bool {
         let lengths = self.lengths.iter();

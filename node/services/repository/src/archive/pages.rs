@@ -131,6 +131,9 @@ impl Earlier {
 
     /// Whether `old` has a document that `new` lacks, and that names an erased user.
     fn hides_erased(&self, old: &[Item], new: &[Item]) -> bool {
+        if self.erased.is_empty() {
+            return false;
+        }
         let present: HashSet<&Item> = new.iter().collect();
         let mut replaced = old.iter().filter(|item| !present.contains(*item));
         replaced.any(|item| self.erased.is_named_in(&item.document))
