@@ -28,6 +28,7 @@ pub mod environment;
 pub mod exit;
 pub mod export;
 pub mod failure;
+pub mod file_index;
 pub mod file_links;
 mod file_names;
 pub mod form;

@@ -73,6 +73,7 @@ mod seed_file;
 mod settings;
 mod stand_in;
 mod triggers;
+mod unchanged;
 mod unknown_names;
 mod upload;
 mod without_links;

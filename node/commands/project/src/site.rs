@@ -1,6 +1,7 @@
 //! `yunbase site`: publishes the static site of an environment, and manages its versions.
 
 mod deploy;
+pub(crate) mod publish;
 pub(crate) mod walk;
 
 use clap::{Args, Subcommand};

@@ -101,6 +101,15 @@ impl Plan {
 
     /// Does it, `jobs` files at once. One that fails does not hold up the others.
     pub(super) async fn carry_out(self, storage: &Storage, jobs: usize) -> Outcome {
+        self.carry_out_listing_uploads(storage, jobs).await.0
+    }
+
+    /// Also returns [`Done::uploaded`].
+    pub(super) async fn carry_out_listing_uploads(
+        self,
+        storage: &Storage,
+        jobs: usize,
+    ) -> (Outcome, Vec<(String, String)>) {
         let total = self.tasks.iter().map(Task::bytes).sum();
         let meter = Meter::new(total);
         self.left_out.iter().for_each(|text| meter.say(text));
@@ -132,7 +141,7 @@ impl Plan {
             "files": done.files, "bytes": done.bytes, "moved_bytes": done.moved_bytes,
             "unchanged": self.unchanged, "deleted": done.deleted, "failed": failed, "seconds": seconds,
         }));
-        Outcome { printed: Some(printed), verdict }
+        (Outcome { printed: Some(printed), verdict }, done.uploaded)
     }
 }
 

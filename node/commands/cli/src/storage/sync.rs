@@ -1,7 +1,8 @@
 //! `yunbase storage sync`: makes one folder identical to another. Files of equal size are compared by content without a
-//! transfer: the local file is chunked and hashed in the same way as in the cluster.
+//! transfer: the local file is chunked and hashed in the same way as in the cluster. A file that an earlier run has
+//! found equal, or has uploaded, is not read again until either side changes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -12,11 +13,12 @@ use super::copy::push_download;
 use super::local::{self, FILES_MAX, LocalFile, Walked};
 use super::plan::Plan;
 use super::remote::{Place, Remote};
-use super::task::{self, Task};
+use super::task::{self, Task, revision};
 use super::{ManyArgs, Outcome, Session};
 use crate::environment::EnvironmentArgs;
 use crate::exit::Exit;
 use crate::failure::CliError;
+use crate::file_index::{FileIndex, FileState};
 use crate::file_names::Folding;
 
 #[derive(Debug, Args)]
@@ -39,22 +41,38 @@ pub(super) struct SyncArgs {
 struct Pair {
     local: PathBuf,
     remote: String,
+    /// The [`revision`] that the listing has.
+    revision: String,
     task: Task,
+}
+
+/// What is known of the local files.
+struct Known {
+    index: FileIndex,
+    /// The states of the files to upload, by their remote paths.
+    uploading: HashMap<String, FileState>,
 }
 
 impl SyncArgs {
     pub(super) async fn run(self, target: &EnvironmentArgs) -> Result<Outcome, CliError> {
+        let subject = ("sync", std::env::current_dir().ok(), &self.source, &self.destination, format!("{target:?}"));
+        let index = FileIndex::open(&subject);
+        Box::pin(self.run_with(target, index)).await
+    }
+
+    pub(super) async fn run_with(self, target: &EnvironmentArgs, index: FileIndex) -> Result<Outcome, CliError> {
+        let mut known = Known { index, uploading: HashMap::new() };
         let places = (Place::parse(&self.source)?, Place::parse(&self.destination)?);
         let (session, plan, place) = match places {
             (Place::Local(from), Place::Remote(to)) => {
                 let session = Session::of(target, [&to]).await?;
-                let plan = self.up(&session.storage, &from, &to).await?;
+                let plan = self.up(&session.storage, &from, &to, &mut known).await?;
                 let place = format!(":{} in {}", to.folder(), session.target.describe());
                 (session, plan, place)
             }
             (Place::Remote(from), Place::Local(to)) => {
                 let session = Session::of(target, [&from]).await?;
-                let plan = self.down(&session.storage, &from, &to).await?;
+                let plan = self.down(&session.storage, &from, &to, &mut known.index).await?;
                 (session, plan, to.display().to_string())
             }
             _ => {
@@ -64,14 +82,22 @@ impl SyncArgs {
             }
         };
         if self.many.dry_run {
+            known.index.save();
             return Ok(plan.shown());
         }
         plan.check_deletions(self.yes, &place)?;
-        Ok(plan.carry_out(&session.storage, self.many.jobs.into()).await)
+        let (outcome, uploaded) = plan.carry_out_listing_uploads(&session.storage, self.many.jobs.into()).await;
+        for (path, revision) in uploaded {
+            if let Some(state) = known.uploading.remove(&path) {
+                known.index.add(state, &revision);
+            }
+        }
+        known.index.save();
+        Ok(outcome)
     }
 
     /// Makes the cluster's folder like that of this machine.
-    async fn up(&self, storage: &Storage, from: &Path, to: &Remote) -> Result<Plan, CliError> {
+    async fn up(&self, storage: &Storage, from: &Path, to: &Remote, known: &mut Known) -> Result<Plan, CliError> {
         let Walked { files, left_out, unread } = local::walk(from)?;
         let prefix = to.folder();
         let mut there = listed(storage, &prefix).await?;
@@ -90,11 +116,20 @@ impl SyncArgs {
             let remote = format!("{prefix}{name}");
             let task = Task::Upload { from: path.clone(), to: NewFile::at(&*remote), path: remote.clone(), bytes };
             match there.remove(&name) {
-                Some(file) if file.bytes == bytes => pairs.push(Pair { local: path, remote, task }),
+                Some(file) if file.bytes == bytes => {
+                    pairs.push(Pair { local: path, remote, revision: revision(&file), task });
+                }
                 _ => plan.tasks.push(task),
             }
         }
-        self.compare(storage, pairs, &mut plan).await?;
+        self.compare(storage, pairs, &mut plan, &mut known.index).await?;
+        for task in &plan.tasks {
+            if let Task::Upload { from, path, .. } = task
+                && let Some(state) = known.index.state_of_files([from.as_path()])
+            {
+                known.uploading.insert(path.clone(), state);
+            }
+        }
         if self.delete {
             // What stands for a folder has no file here that it could be like.
             let extra = there.into_values().filter(|file| !file.path.ends_with('/'));
@@ -104,7 +139,7 @@ impl SyncArgs {
     }
 
     /// Makes this machine's folder like that of the cluster.
-    async fn down(&self, storage: &Storage, from: &Remote, to: &Path) -> Result<Plan, CliError> {
+    async fn down(&self, storage: &Storage, from: &Remote, to: &Path, index: &mut FileIndex) -> Result<Plan, CliError> {
         let here = match to.exists() {
             true => local::walk(to)?,
             false => Walked::default(),
@@ -131,12 +166,12 @@ impl SyncArgs {
                 && local.bytes == file.bytes
                 && to.path().is_file()
             {
-                pairs.push(Pair { local: to.path(), remote: file.path.clone(), task });
+                pairs.push(Pair { local: to.path(), remote: file.path.clone(), revision: revision(file), task });
             } else {
                 plan.tasks.push(task);
             }
         }
-        self.compare(storage, pairs, &mut plan).await?;
+        self.compare(storage, pairs, &mut plan, index).await?;
         if self.delete && plan.refused > 0 {
             plan.left_out.push("skipping deletions because some files cannot be downloaded".to_owned());
         } else if self.delete {
@@ -147,32 +182,50 @@ impl SyncArgs {
     }
 
     /// Plans what is to be done with files that are not equal.
-    async fn compare(&self, storage: &Storage, pairs: Vec<Pair>, plan: &mut Plan) -> Result<(), CliError> {
-        let compared = pairs.into_iter().map(|pair| async move {
-            let equal = are_equal(storage, &pair.local, &pair.remote).await?;
-            Ok::<_, CliError>((!equal).then_some(pair.task))
+    async fn compare(
+        &self,
+        storage: &Storage,
+        pairs: Vec<Pair>,
+        plan: &mut Plan,
+        index: &mut FileIndex,
+    ) -> Result<(), CliError> {
+        let mut unknown = Vec::new();
+        for pair in pairs {
+            let state = index.state_of_files([pair.local.as_path()]);
+            match state.is_some_and(|state| index.has(state, &pair.revision)) {
+                true => plan.unchanged += 1,
+                false => unknown.push((pair, state)),
+            }
+        }
+        let compared = unknown.into_iter().map(|(pair, state)| async move {
+            let equal = equal_revision(storage, &pair.local, &pair.remote).await?;
+            Ok::<_, CliError>((pair.task, state, equal))
         });
         let mut compared = futures::stream::iter(compared).buffer_unordered(usize::from(self.many.jobs));
-        while let Some(task) = compared.try_next().await? {
-            match task {
-                Some(task) => plan.tasks.push(task),
-                None => plan.unchanged += 1,
+        while let Some((task, state, equal)) = compared.try_next().await? {
+            let Some(revision) = equal else {
+                plan.tasks.push(task);
+                continue;
+            };
+            plan.unchanged += 1;
+            if let Some(state) = state {
+                index.add(state, &revision);
             }
         }
         Ok(())
     }
 }
 
-/// Whether two files have equal content. Where that is not known they have not: what is moved then is only asked about.
-async fn are_equal(storage: &Storage, local: &Path, remote: &str) -> Result<bool, CliError> {
+/// The [`revision`] of `remote`, if it is known to equal `local`. A needless transfer only asks about the chunks.
+async fn equal_revision(storage: &Storage, local: &Path, remote: &str) -> Result<Option<String>, CliError> {
     let Some(file) = storage.stat(remote).await? else {
-        return Ok(false);
+        return Ok(None);
     };
     let Some(hash) = file.content_hash else {
-        return Ok(false);
+        return Ok(None);
     };
     let print = storage.fingerprint(task::open(local).await?).await?;
-    Ok(print.bytes == file.bytes && print.content_hash == hash)
+    Ok((print.bytes == file.bytes && print.content_hash == hash).then(|| revision(&file)))
 }
 
 /// The files of a folder of the cluster, by their path below it.

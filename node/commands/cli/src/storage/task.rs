@@ -29,7 +29,7 @@ pub(super) enum Task {
 }
 
 /// What was done.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Done {
     /// Files that were uploaded, downloaded or copied.
     pub(super) files: u64,
@@ -39,6 +39,8 @@ pub(super) struct Done {
     pub(super) moved_bytes: u64,
     /// Files that were deleted.
     pub(super) deleted: u64,
+    /// The path and the [`revision`] of each uploaded file.
+    pub(super) uploaded: Vec<(String, String)>,
 }
 
 impl std::ops::AddAssign for Done {
@@ -47,6 +49,7 @@ impl std::ops::AddAssign for Done {
         self.bytes += other.bytes;
         self.moved_bytes += other.moved_bytes;
         self.deleted += other.deleted;
+        self.uploaded.extend(other.uploaded);
     }
 }
 
@@ -134,10 +137,16 @@ pub(super) async fn send(
     tokio::select! {
         stored = storage.put_file(to, reader) => {
             let stored = stored?;
-            Ok(moved(stored.file.bytes, stored.sent_bytes))
+            let uploaded = vec![(stored.file.path.clone(), revision(&stored.file))];
+            Ok(Done { uploaded, ..moved(stored.file.bytes, stored.sent_bytes) })
         }
         _ = stop.wait_for(|stopping| *stopping) => Err(CliError::failed("interrupted")),
     }
+}
+
+/// Identifies the content of a stored file by what a listing has.
+pub(super) fn revision(file: &StoredFile) -> String {
+    format!("{} {}", file.version, file.etag)
 }
 
 /// A file of this machine, to be read.
@@ -147,7 +156,7 @@ pub(super) async fn open(path: &std::path::Path) -> Result<tokio::fs::File, CliE
 }
 
 fn moved(bytes: u64, moved_bytes: u64) -> Done {
-    Done { files: 1, bytes, moved_bytes, deleted: 0 }
+    Done { files: 1, bytes, moved_bytes, ..Done::default() }
 }
 
 fn deletion(deleted: bool) -> Done {

@@ -249,6 +249,43 @@ async fn sync_moves_what_differs_and_deletes_only_what_is_confirmed() {
     assert!(!bed.work().join("back/extra").exists());
 }
 
+/// Syncs long after the last edit. Returns how many files were transferred, and how many were read to compare them.
+async fn sync_later(bed: &Fixture, from: &str, to: &str) -> (u64, usize) {
+    let words = ["storage", "--target", bed.folder.path().to_str().unwrap(), "sync", from, to];
+    let StorageCommand { shared, verb: Verb::Sync(args) } = Cli::parse_from(words).storage else { unreachable!() };
+    let later = std::time::SystemTime::now() + std::time::Duration::from_secs(60);
+    let index = crate::file_index::FileIndex::open_in(&bed.folder.path().join("index"), &from, later);
+    bed.fake.files().requests.clear();
+    let outcome = Box::pin(args.run_with(&shared.target, index)).await.unwrap();
+    let Some(Printed::Value(done)) = outcome.printed else { unreachable!() };
+    let compared = bed.fake.files().requests.iter().filter(|method| **method == "Stat").count();
+    (done["files"].as_u64().unwrap(), compared)
+}
+
+#[tokio::test]
+async fn sync_reads_only_the_files_that_have_changed_on_either_side() {
+    let bed = Fixture::start().await;
+    for name in ["a", "b", "c"] {
+        bed.write(&format!("site/{name}"), "same");
+    }
+    let site = bed.at("site");
+    assert_eq!(sync_later(&bed, &site, ":web").await, (3, 0));
+    assert_eq!(sync_later(&bed, &site, ":web").await, (0, 0));
+
+    // The next tick of the kernel's clock stands for the time that a file needs to settle.
+    tokio::time::sleep(std::time::Duration::from_millis(25)).await;
+    let file = std::fs::File::options().write(true).open(bed.work().join("site/a")).unwrap();
+    let modified = file.metadata().unwrap().modified().unwrap();
+    bed.write("site/a", "edit");
+    file.set_modified(modified).unwrap();
+    bed.fake.files().add("web/b", b"else");
+    assert_eq!(sync_later(&bed, &site, ":web").await, (2, 2));
+    assert_eq!(sync_later(&bed, &site, ":web").await, (0, 0));
+
+    assert_eq!(sync_later(&bed, ":web", &site).await, (0, 3));
+    assert_eq!(sync_later(&bed, ":web", &site).await, (0, 0));
+}
+
 #[tokio::test]
 async fn sync_deletes_nothing_for_an_empty_source_or_a_skipped_link() {
     let bed = Fixture::start().await;

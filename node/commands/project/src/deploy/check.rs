@@ -10,8 +10,9 @@ use super::package_cache::cache;
 use super::plan::Change;
 use super::policy;
 use super::project::Project;
-use super::rollout::{by_name, packed};
+use super::rollout::by_name;
 use super::schema::{LEFT_ALONE, NEW, Schema, UNCHANGED};
+use super::unchanged::code_of;
 
 /// A row for each difference.
 pub(super) async fn differences(mut project: Project, environment: &Environment) -> Result<Vec<Value>, CliError> {
@@ -41,9 +42,9 @@ pub(super) async fn differences(mut project: Project, environment: &Environment)
     for function in &project.functions {
         let (name, settings) = (&function.name, &function.settings);
         let live = live.get(name);
-        match Box::pin(packed(function, &mut installer)).await {
-            Ok(package) => {
-                let change = Change::between(&package.summary.digest, &settings.config, &settings.variables, live);
+        match code_of(function, live, &mut installer).await {
+            Ok(code) => {
+                let change = Change::between(&code.digest, &settings.config, &settings.variables, live);
                 add(if change == Change::Settings { "settings of" } else { "function" }, name, change.shown());
             }
             Err(error) => project.broken.push(Broken::new(name, &function.folder, error)),

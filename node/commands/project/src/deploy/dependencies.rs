@@ -103,7 +103,9 @@ pub(super) async fn complete(function: &LocalFunction, installer: &mut Installer
         Ok::<_, CliError>(Source::Copy(copy))
     };
     let has_modules = folder.join(MODULES).is_dir();
-    match completed.await {
+    let completed = completed.await;
+    installer.has_failed |= completed.is_err();
+    match completed {
         Err(error) if lacking.is_empty() => {
             print_warning(say!(
                 "{name}: its node_modules is deployed with native packages for another platform: {error}",

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use super::npm_input::NpmInput;
 use super::package::Archive;
-use super::package_cache::{MODULES, provide};
+use super::package_cache::{MODULES, described, provide, valid_entry};
 use super::platform;
 use yunbase_base::functions::platform::Platform;
 use yunbase_cli::environment::Environment;
@@ -51,15 +51,27 @@ pub(super) struct Installer<'a> {
     target: Target<'a>,
     /// By fingerprint; the most recently used is last.
     kept: VecDeque<(String, Arc<Installation>)>,
+    /// Set when it is asked for the platform or an installation.
+    pub(super) was_consulted: bool,
+    /// Set when a function is packed without an installation that it should have had.
+    pub(super) has_failed: bool,
+    /// Whether any of its installations has not come from the cache.
+    pub(super) has_run_npm: bool,
 }
 
 impl<'a> Installer<'a> {
     pub(super) fn new(cache: PathBuf, npm: &'a str, target: Target<'a>) -> Self {
-        Self { cache, npm, target, kept: VecDeque::new() }
+        Self { cache, npm, target, kept: VecDeque::new(), was_consulted: false, has_failed: false, has_run_npm: false }
+    }
+
+    /// Identifies the installations that it can provide without npm.
+    pub(super) fn cached(&self) -> String {
+        described(&self.cache)
     }
 
     /// The platform of the nodes.
     pub(super) async fn platform(&mut self) -> Result<Platform, CliError> {
+        self.was_consulted = true;
         let platform = match &self.target {
             Target::Of(environment) => platform::of(environment).await?,
             Target::Known(platform) => platform.clone(),
@@ -74,6 +86,7 @@ impl<'a> Installer<'a> {
         function: &str,
         input: &NpmInput,
     ) -> Result<Arc<Installation>, CliError> {
+        self.was_consulted = true;
         let fingerprint = input.fingerprint();
         let at = self.kept.iter().position(|(kept, _)| *kept == fingerprint);
         let installation = match at.and_then(|at| self.kept.remove(at)) {
@@ -89,6 +102,7 @@ impl<'a> Installer<'a> {
 
     async fn install(&mut self, function: &str, input: &NpmInput) -> Result<Installation, CliError> {
         let platform = self.platform().await?;
+        self.has_run_npm |= valid_entry(input, &platform, &self.cache).is_none();
         let folder = tempfile::tempdir().map_err(|error| {
             CliError::failed(say!("cannot create a temporary directory: {error}", "无法创建临时目录：{error}"))
         })?;

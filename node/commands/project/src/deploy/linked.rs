@@ -67,6 +67,13 @@ fn inputs(function: &LocalFunction) -> Vec<PathBuf> {
     std::iter::once(function.folder.clone()).chain(linked).collect()
 }
 
+/// The folders from which a function is packed, and a text that says how they are put together.
+pub(super) fn layout(function: &LocalFunction) -> Result<(Vec<PathBuf>, String), CliError> {
+    let packages = find(function)?;
+    let text = format!("{packages:?}");
+    Ok((packages.into_iter().map(|package| package.folder).collect(), text))
+}
+
 /// The function, and then all packages that it takes, directly or through others.
 fn find(function: &LocalFunction) -> Result<Vec<Package>, CliError> {
     let bounds = Bounds::of(&function.folder);

@@ -10,6 +10,7 @@ use super::npm::{NPM_TIMEOUT, Resolved, can_install_for, install};
 use super::npm_input::NpmInput;
 use yunbase_base::functions::platform::Platform;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::file_index::cache_folder;
 use yunbase_cli::output::{print_note, print_warning};
 use yunbase_cli::{say, sayln};
 
@@ -21,11 +22,36 @@ const AGE_MAX: Duration = Duration::from_secs(30 * 86_400);
 
 /// The default location: the user's cache folder.
 pub(super) fn cache() -> PathBuf {
-    let named = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-    named("XDG_CACHE_HOME")
-        .or_else(|| Some(std::env::home_dir()?.join(".cache")))
-        .unwrap_or_else(std::env::temp_dir)
-        .join("yunbase/node_modules")
+    cache_folder().join("node_modules")
+}
+
+/// The entry that a lock file determines, and that for version ranges.
+fn entries(input: &NpmInput, platform: &Platform, cache: &Path) -> (PathBuf, PathBuf) {
+    let locked = cache.join(format!("{}-{platform}", input.fingerprint()));
+    let ranges = locked.with_added_extension("ranges");
+    (locked, ranges)
+}
+
+/// The entry that serves `input` without npm.
+pub(super) fn valid_entry(input: &NpmInput, platform: &Platform, cache: &Path) -> Option<PathBuf> {
+    let (locked, ranges) = entries(input, platform, cache);
+    if input.is_locked && locked.is_dir() {
+        return Some(locked);
+    }
+    is_recent(&ranges).then_some(ranges)
+}
+
+fn is_recent(entry: &Path) -> bool {
+    age(entry).is_some_and(|age| age < RANGES_AGE_MAX)
+}
+
+/// A text that changes when an entry is added, replaced or deleted, and when it expires.
+pub(super) fn described(cache: &Path) -> String {
+    let paths = fs::read_dir(cache).into_iter().flatten().flatten().map(|entry| entry.path());
+    let modified = |path: &Path| path.metadata().and_then(|facts| facts.modified()).ok();
+    let mut found: Vec<_> = paths.map(|path| (modified(&path), is_recent(&path), path)).collect();
+    found.sort_unstable();
+    format!("{found:?}")
 }
 
 /// Puts the packages for `input` and `platform` into the new folder `into`, from the cache or with the program `npm`.
@@ -40,14 +66,10 @@ pub(super) async fn provide(
     let failed =
         |error: io::Error| CliError::failed(say!("cannot copy its packages: {error}", "无法复制依赖：{error}"));
     let copy = |from: &Path| copy_folder(from, into, None).map_err(failed);
-    let locked = cache.join(format!("{}-{platform}", input.fingerprint()));
-    let ranges = locked.with_added_extension("ranges");
-    if input.is_locked && locked.is_dir() {
-        return copy(&locked);
+    if let Some(entry) = valid_entry(input, platform, cache) {
+        return copy(&entry);
     }
-    if age(&ranges).is_some_and(|age| age < RANGES_AGE_MAX) {
-        return copy(&ranges);
-    }
+    let (locked, ranges) = entries(input, platform, cache);
     sayln!("{function}: installing {}", "{function}：正在安装 {}", input.wanted.join(", "));
     if !input.dropped.is_empty() {
         print_note(say!(

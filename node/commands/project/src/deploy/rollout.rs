@@ -15,13 +15,13 @@ use super::deployed::{Deployed, conflict, take_turn};
 use super::guard::Guard;
 use super::installer::{Installer, Target};
 use super::left_behind;
-use super::linked::complete;
-use super::package::{Package, Sent, check_main, overrides};
+use super::package::{Package, Sent};
 use super::package_cache::cache;
 use super::plan::Change;
 use super::policy::{PolicyPlan, add_callers, note_undeclared_optional};
 use super::project::{LocalFunction, Project};
 use super::schema::Schema;
+use super::unchanged::{Code, code_of};
 use super::unknown_names;
 use crate::functions::printable;
 use crate::table::{NO_NODE_RUNS, word};
@@ -167,8 +167,8 @@ impl Rollout<'_> {
         let target = Target::Of(self.environment);
         let mut installer = Installer::new(cache(), super::npm::PROGRAM, target);
         for function in functions {
-            match packed(&function, &mut installer).await {
-                Ok(package) => Box::pin(self.add(function, package, deployed)).await?,
+            match code_of(&function, self.live.get(&function.name), &mut installer).await {
+                Ok(code) => Box::pin(self.add(function, code, deployed)).await?,
                 Err(error) => {
                     let broken = Broken::new(&function.name, &function.folder, error);
                     self.activation.broken.push(broken);
@@ -222,13 +222,13 @@ impl Rollout<'_> {
     }
 
     /// Compares a function with its live version, and uploads its code if that differs.
-    async fn add(&mut self, function: LocalFunction, package: Package, deployed: &Deployed) -> Result<(), CliError> {
+    async fn add(&mut self, function: LocalFunction, code: Code, deployed: &Deployed) -> Result<(), CliError> {
         let LocalFunction { name, folder, mut settings } = function;
         let live = self.live.get(&name);
         if let Some(live) = live {
             note_undeclared_optional(&name, &settings.variables, &live.variables);
         }
-        let digest = &package.summary.digest;
+        let digest = &code.digest;
         if !self.guard.admits_function(&name, digest, &mut settings, live, deployed) {
             return Ok(());
         }
@@ -258,7 +258,7 @@ impl Rollout<'_> {
         };
         let position = self.activation.due.len();
         self.activation.due.push(Due { request, folder });
-        if change != Change::Settings {
+        if let Some(package) = code.package.filter(|_| change != Change::Settings) {
             let is_large = package.summary.bytes > SMALL_PACKAGE_BYTES_MAX;
             self.unsent.push((position, package));
             if is_large || self.unsent.len() == UPLOADS_MAX {
@@ -358,11 +358,6 @@ impl Rollout<'_> {
         }
         rows
     }
-}
-
-pub(super) async fn packed(function: &LocalFunction, installer: &mut Installer<'_>) -> Result<Package, CliError> {
-    check_main(function)?;
-    Package::of(complete(function, installer).await?, overrides(function)?).await
 }
 
 pub(super) fn by_name(functions: Vec<FunctionInfo>) -> BTreeMap<String, FunctionInfo> {

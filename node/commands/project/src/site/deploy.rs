@@ -6,6 +6,7 @@ use clap::Args;
 use serde_json::json;
 use yunbase_client::sites::{Deployed, SiteCacheRule, SiteSettings};
 
+use super::publish::publish;
 use super::url_of;
 use super::walk::Listing;
 use yunbase_cli::environment::Environment;
@@ -42,7 +43,7 @@ impl DeployArgs {
             cache_rules: self.cache_control,
         };
         let sites = target.connect().await?.sites();
-        let Deployed { response, sent_bytes } = sites.deploy(listing.files, settings, dry_run).await?;
+        let Deployed { response, sent_bytes } = Box::pin(publish(&sites, &listing.files, &settings, dry_run)).await?;
         for warning in &response.warnings {
             print_warning(warning);
         }

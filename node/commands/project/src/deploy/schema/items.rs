@@ -18,6 +18,7 @@ use crate::deploy::guard::Guard;
 use crate::deploy::project_file::{DeclaredCollection, Level, ProjectFile};
 use crate::deploy::resource::{Kind, Resource};
 use crate::functions::printable;
+use crate::site::publish::publish as publish_site;
 use crate::site::walk::Listing;
 use crate::table::word;
 
@@ -160,8 +161,8 @@ impl Schema {
             }
             listing => listing?,
         };
-        let checked = Box::pin(client.sites().deploy(listing.files.clone(), declared.settings(), true)).await;
-        let checked = checked.map_err(|error| refused(&text, &CliError::from(error)))?.response;
+        let checked = Box::pin(publish_site(&client.sites(), &listing.files, &declared.settings(), true)).await;
+        let checked = checked.map_err(|error| refused(&text, &error))?.response;
         let site = checked.site.unwrap_or_default();
         let live = site.versions.iter().find(|one| one.number == site.live).map(|one| &one.digest);
         // A node of 0.6.0 does not report the digest.
@@ -177,7 +178,7 @@ impl Schema {
 }
 
 pub(super) async fn publish(client: &Client, files: &[LocalFile], settings: &SiteSettings) -> Result<(), CliError> {
-    let published = client.sites().deploy(files.to_vec(), settings.clone(), false).await?.response;
+    let published = Box::pin(publish_site(&client.sites(), files, settings, false)).await?.response;
     for warning in &published.warnings {
         print_warning(warning);
     }
