@@ -16,6 +16,18 @@ export function ifUnchanged(answer: unknown): Condition | undefined {
   return revision === undefined ? undefined : { 'if-match': revision };
 }
 
+/** The condition that rules have this `version`, or that a collection has this `revision`. A node of an earlier release gives none. */
+export function ifRevision(revision: number | undefined): Condition | undefined {
+  return revision === undefined ? undefined : { 'if-match': `"${revision}"` };
+}
+
+/** `asShown` at the moment when `isOpen` last became true, for a dialog that its page keeps mounted. */
+export function useAsOpened<M extends Method>(isOpen: boolean, read: M, request: Request<M>): Condition | undefined {
+  const [opened, setOpened] = useState<{ condition: Condition | undefined }>();
+  if (isOpen !== (opened !== undefined)) setOpened(isOpen ? { condition: asShown(read, request) } : undefined);
+  return opened?.condition;
+}
+
 /** The condition that nothing has the name yet. */
 export const IF_ABSENT: Condition = { 'if-none-match': '*' };
 

@@ -2,6 +2,7 @@ import { Pencil, Plus, Send, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
+import { useConditionalCall } from '@/api/conditional';
 import { useCall, useChange } from '@/api/hooks';
 import type { AlertReceiver } from '@/api/types';
 import { useAccess } from '@/app/access';
@@ -138,7 +139,8 @@ function LastDelivery({ of: { lastAttemptAtMs, lastError } }: { of: AlertReceive
 
 function Remove({ name, onClose }: { name: string; onClose: () => void }) {
   const { t } = useTranslation(['alerts', 'common']);
-  const remove = useChange(() => call('Alerts/RemoveAlertReceiver', { name }), {
+  const send = useConditionalCall('Alerts/ListAlertReceivers', {});
+  const remove = useChange(() => send('Alerts/RemoveAlertReceiver', { name }), {
     refreshes: ['Alerts/ListAlertReceivers', 'Audit/ReadAudit'],
     onDone: () => notify(t('receivers.removed', { name })),
     quiet: true,

@@ -2,7 +2,7 @@ import { Pencil, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
-import { asShown } from '@/api/conditional';
+import { asShown, useConditionalCall } from '@/api/conditional';
 import { useCall, useChange } from '@/api/hooks';
 import type { BackupSchedule } from '@/api/types';
 import { notify } from '@/app/notify';
@@ -77,7 +77,8 @@ export function Paused({ schedule }: { schedule: BackupSchedule }) {
 
 function RemoveSchedule({ onClose }: { onClose: () => void }) {
   const { t } = useTranslation('backups');
-  const remove = useChange(() => call('Backups/RemoveBackupSchedule', {}, { repeatable: true }), {
+  const send = useConditionalCall('Backups/GetBackupSchedule', {});
+  const remove = useChange(() => send('Backups/RemoveBackupSchedule', {}, { repeatable: true }), {
     refreshes: ['Backups/GetBackupSchedule', 'Doctor/Diagnose', 'Audit/ReadAudit'],
     onDone: () => notify(t('schedule.removed')),
     quiet: true,

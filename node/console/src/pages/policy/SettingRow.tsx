@@ -2,7 +2,7 @@ import { Pencil, RotateCcw, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { queryClient } from '@/api/hooks';
-import { updatePolicy, usePolicyChange } from '@/api/policy';
+import { changeSetting, useSettingChange } from '@/api/policy';
 import type { PolicySetting } from '@/api/types';
 import { notify, notifyError } from '@/app/notify';
 import { Badge } from '@/ui/Badge';
@@ -29,14 +29,18 @@ export function SettingRow({ env, setting, refusal }: SettingRowProps) {
   const { name, kind, value, presetValue, overridden } = setting;
   const { title, text } = useSettingWords()(name);
   const [isEditing, setEditing] = useState(false);
-  const change = usePolicyChange(env);
+  const change = useSettingChange(env, name, value);
   const isOfFunction = functionOf(name) !== undefined;
   const shown = (change.isPending ? change.variables.set?.[0]?.value : undefined) ?? value;
   const Form = FORMS[kind] ?? QuotaForm;
 
   // The row of a function's rule is gone when its removal ends, so this must not depend on the component.
   const unset = () => {
-    const restore = () => updatePolicy(env, { set: [{ name, value }] }).then(() => queryClient.invalidateQueries(), notifyError);
+    const restore = () =>
+      changeSetting(env, name, [undefined, presetValue, value], { set: [{ name, value }] }).then(
+        () => queryClient.invalidateQueries(),
+        notifyError,
+      );
     const undo = { label: t('common:undo'), onPress: () => void restore() };
     const done = () => notify(t(isOfFunction ? 'removed' : 'wasReset', { title }), undo);
     // `change` has reported the error.

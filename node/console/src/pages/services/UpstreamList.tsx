@@ -2,6 +2,7 @@ import { Pencil, Plus, Server, Sparkles, Trash2 } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
+import { useAsOpened } from '@/api/conditional';
 import { useChange } from '@/api/hooks';
 import { useAccess } from '@/app/access';
 import { notify } from '@/app/notify';
@@ -42,7 +43,8 @@ export function UpstreamList<T extends { name: string }>({ env, kind, rows, colu
   const [cannotSet, cannotRemove] = [whyNot('cluster.change'), whyNot('function.change')];
   const [editing, setEditing] = useState<{ stored?: T }>();
   const [removing, setRemoving] = useState<string>();
-  const remove = useChange((name: string) => call(KINDS[kind].remove, { env, name }), {
+  const condition = useAsOpened(removing !== undefined, KINDS[kind].list, { env });
+  const remove = useChange((name: string) => call(KINDS[kind].remove, { env, name }, { condition }), {
     refreshes: [KINDS[kind].list],
     onDone: () => notify(t('removed', { name: removing ?? '' })),
     quiet: true,

@@ -1,5 +1,5 @@
 import { useTranslation } from 'react-i18next';
-import { call } from '@/api/call';
+import { useConditionalCall } from '@/api/conditional';
 import { useChange } from '@/api/hooks';
 import { notify } from '@/app/notify';
 import { go, usePlace } from '@/app/place';
@@ -17,7 +17,8 @@ export interface DeleteEnvironmentProps {
 export function DeleteEnvironment({ name, fallback, onClose }: DeleteEnvironmentProps) {
   const { t } = useTranslation('settings');
   const { env } = usePlace();
-  const remove = useChange(() => call('Deletions/DeleteEnvironment', { name }), {
+  const send = useConditionalCall('Cluster/ListEnvironments', {});
+  const remove = useChange(() => send('Deletions/DeleteEnvironment', { name }), {
     refreshes: ['Cluster/ListEnvironments', 'Deletions/ListDeletedEnvironments'],
     quiet: true,
     onDone: () => {

@@ -2,6 +2,7 @@ import { Trash2, Undo2 } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
+import { useConditionalCall } from '@/api/conditional';
 import { useCall, useChange } from '@/api/hooks';
 import { useAccess } from '@/app/access';
 import { notify } from '@/app/notify';
@@ -72,7 +73,8 @@ export function DeletedEnvironments() {
 
 function Purge({ name, onClose }: { name: string; onClose: () => void }) {
   const { t } = useTranslation('settings');
-  const purge = useChange(() => call('Deletions/PurgeEnvironment', { name }), {
+  const send = useConditionalCall('Deletions/ListDeletedEnvironments', {});
+  const purge = useChange(() => send('Deletions/PurgeEnvironment', { name }), {
     refreshes: ['Deletions/ListDeletedEnvironments'],
     quiet: true,
     onDone: () => notify(t('deleted.purged', { name })),

@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
+import { asShown } from '@/api/conditional';
 import { useChange } from '@/api/hooks';
 import type { SiteInfo } from '@/api/types';
 import { notify } from '@/app/notify';
@@ -24,7 +25,10 @@ export function SiteVersions({ env, site: { live, versions }, refusal }: SiteVer
   const { t } = useTranslation(['site', 'common']);
   const format = useFormat();
   const [chosen, setChosen] = useState<number>();
-  const change = useChange((number: number) => call('Sites/Rollback', { env, number }), { refreshes: ['Sites/Describe'] });
+  const change = useChange(
+    (number: number) => call('Sites/Rollback', { env, number }, { condition: asShown('Sites/Describe', { env }) }),
+    { refreshes: ['Sites/Describe'] },
+  );
   const makeLive = (number: number) =>
     change.mutate(number, {
       onSuccess: () => notify(t('isLive', { number }), { label: t('common:undo'), onPress: () => change.mutate(live) }),

@@ -1,6 +1,7 @@
 import { FolderUp } from 'lucide-react';
 import { useEffect, useRef, useState } from 'react';
 import { useTranslation } from 'react-i18next';
+import { asShown } from '@/api/conditional';
 import { useChange } from '@/api/hooks';
 import type { SiteVersion } from '@/api/types';
 import { notify } from '@/app/notify';
@@ -62,6 +63,7 @@ function Publish({ env, live, picked, onClose }: PublishProps) {
   const [fallback, setFallback] = useState(ifPresent(live?.fallback));
   const [notFound, setNotFound] = useState(ifPresent(live?.notFound));
   const [sentBytes, setSentBytes] = useState(0);
+  const [condition] = useState(() => asShown('Sites/Describe', { env }));
   const running = useRef<AbortController>(null);
   useEffect(() => () => running.current?.abort(), []);
 
@@ -71,7 +73,7 @@ function Publish({ env, live, picked, onClose }: PublishProps) {
       const { signal } = running.current;
       setSentBytes(0);
       const { deploySite } = await import('./deploySite');
-      return deploySite({ env, files, settings: { fallback, notFound }, signal, onProgress: setSentBytes });
+      return deploySite({ env, files, settings: { fallback, notFound }, condition, signal, onProgress: setSentBytes });
     },
     {
       refreshes: ['Sites/Describe'],

@@ -1,6 +1,7 @@
 // Publishes files as the live version of a site: their chunks first, then the list of files.
 import { blake3 } from '@noble/hashes/blake3.js';
 import { call } from '@/api/call';
+import type { Condition } from '@/api/transport';
 import type { DeploySiteResponse, SiteSettings } from '@/api/types';
 import type { DroppedFile } from '@/ui/droppedFiles';
 
@@ -20,6 +21,7 @@ export interface Deployment {
   env: string;
   files: readonly DroppedFile[];
   settings: SiteSettings;
+  condition?: Condition | undefined;
   signal: AbortSignal;
   onProgress: (sentBytes: number) => void;
 }
@@ -27,7 +29,14 @@ export interface Deployment {
 const toBase64 = (bytes: Uint8Array) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
 const fromBase64 = (text: string) => Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 
-export async function deploySite({ env, files, settings, signal, onProgress }: Deployment): Promise<DeploySiteResponse> {
+export async function deploySite({
+  env,
+  files,
+  settings,
+  condition,
+  signal,
+  onProgress,
+}: Deployment): Promise<DeploySiteResponse> {
   const upload = toBase64(crypto.getRandomValues(new Uint8Array(UPLOAD_ID_BYTES)));
   const repeatable = { signal, repeatable: true, timeoutMs: TRANSFER_MS };
   // A wrong path or setting is reported before a long upload.
@@ -64,5 +73,5 @@ export async function deploySite({ env, files, settings, signal, onProgress }: D
   if (batch.length) await flush();
   const named = listed.map(({ path, pieces }) => ({ path, pieces: toBase64(pieces) }));
   signal.throwIfAborted();
-  return call('Sites/Deploy', { env, upload, settings, files: named }, { timeoutMs: TRANSFER_MS });
+  return call('Sites/Deploy', { env, upload, settings, files: named }, { condition, timeoutMs: TRANSFER_MS });
 }

@@ -1,7 +1,7 @@
 import { Globe, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
-import { call } from '@/api/call';
+import { useConditionalCall } from '@/api/conditional';
 import { quote } from '@/api/copyAs/commandLine';
 import { useCall, useChange } from '@/api/hooks';
 import type { SiteInfo } from '@/api/types';
@@ -98,7 +98,8 @@ function Summary({ of: { url, live, versions } }: { of: SiteInfo }) {
 
 function DeleteSite({ env, site, onClose }: { env: string; site: SiteInfo; onClose: () => void }) {
   const { t } = useTranslation(['site', 'common']);
-  const remove = useChange(() => call('Sites/Delete', { env }), {
+  const send = useConditionalCall('Sites/Describe', { env });
+  const remove = useChange(() => send('Sites/Delete', { env }), {
     refreshes: ['Sites/Describe'],
     onDone: () => notify(t('deleted')),
     quiet: true,

@@ -1,7 +1,7 @@
 import { CreditCard, KeyRound, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
-import { call } from '@/api/call';
+import { useConditionalCall } from '@/api/conditional';
 import { useCall, useChange } from '@/api/hooks';
 import type { PayMerchant } from '@/api/types';
 import { useAccess } from '@/app/access';
@@ -96,7 +96,8 @@ export function Merchants({ env }: { env: string }) {
 
 function RemoveMerchant({ env, mchId, onClose }: { env: string; mchId: string; onClose: () => void }) {
   const { t } = useTranslation(['wechat', 'common']);
-  const remove = useChange(() => call('Wechat/RemovePayMerchant', { env, mchId }, { repeatable: true }), {
+  const send = useConditionalCall('Wechat/ListPayMerchants', { env });
+  const remove = useChange(() => send('Wechat/RemovePayMerchant', { env, mchId }, { repeatable: true }), {
     refreshes: ['Wechat/ListPayMerchants'],
     onDone: () => notify(t('pay.removed', { mchId })),
     quiet: true,

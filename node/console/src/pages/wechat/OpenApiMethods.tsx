@@ -2,7 +2,7 @@ import { Pencil, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
-import { IF_ABSENT, useConditionalCall } from '@/api/conditional';
+import { asShown, IF_ABSENT, useConditionalCall } from '@/api/conditional';
 import { useCall, useChange } from '@/api/hooks';
 import type { OpenApiMethod } from '@/api/types';
 import { useAccess } from '@/app/access';
@@ -36,8 +36,11 @@ export function OpenApiMethods({ env }: { env: string }) {
     { refreshes: ['Wechat/ListOpenApiMethods'] },
   );
   const remove = useChange(
-    (method: OpenApiMethod) =>
-      call('Wechat/RemoveOpenApiMethod', { env, name: method.name }, { repeatable: true }).then(() => method),
+    async (method: OpenApiMethod) => {
+      const condition = asShown('Wechat/ListOpenApiMethods', { env });
+      await call('Wechat/RemoveOpenApiMethod', { env, name: method.name }, { repeatable: true, condition });
+      return method;
+    },
     {
       refreshes: ['Wechat/ListOpenApiMethods'],
       onDone: (method) =>

@@ -1,7 +1,6 @@
 import { MessageSquare, Pencil, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
-import { call } from '@/api/call';
 import { useConditionalCall } from '@/api/conditional';
 import { useCall, useChange } from '@/api/hooks';
 import type { PushApp } from '@/api/types';
@@ -142,7 +141,8 @@ function PushForm({ env, app, onClose }: { env: string; app: PushApp | undefined
 
 function RemovePushApp({ env, appid, onClose }: { env: string; appid: string; onClose: () => void }) {
   const { t } = useTranslation(['wechat', 'common']);
-  const remove = useChange(() => call('MessagePush/RemovePushApp', { env, appid }, { repeatable: true }), {
+  const send = useConditionalCall('MessagePush/ListPushApps', { env });
+  const remove = useChange(() => send('MessagePush/RemovePushApp', { env, appid }, { repeatable: true }), {
     refreshes: ['MessagePush/ListPushApps'],
     onDone: () => notify(t('push.removed', { appid })),
     quiet: true,

@@ -1,7 +1,6 @@
 // The questions before an operator is changed.
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
-import { call } from '@/api/call';
 import { useConditionalCall } from '@/api/conditional';
 import { useCall, useChange } from '@/api/hooks';
 import { accessToken, session, signOut } from '@/api/session';
@@ -52,7 +51,8 @@ export function SetPassword({ name, onClose }: { name: string; onClose: () => vo
   const { t } = useTranslation('access');
   const [password, setPassword] = useState('');
   const rule = t('operators.passwordRule', { min: PASSWORD_CHARS_MIN });
-  const set = useChange(() => call('Operators/SetOperatorPassword', { name, password }), {
+  const send = useConditionalCall('Operators/ListOperators', {});
+  const set = useChange(() => send('Operators/SetOperatorPassword', { name, password }), {
     refreshes: ['Operators/ListOperatorSessions', 'Audit/ReadAudit'],
     onDone: () => notify(t('password.changed')),
     quiet: true,
@@ -88,7 +88,8 @@ interface RemoveOperatorProps {
 export function RemoveOperator({ name, isOwn, onClose, onDone }: RemoveOperatorProps) {
   const { t } = useTranslation(['access', 'common']);
   const sessions = useCall('Operators/ListOperatorSessions', { name }).data?.sessions.length ?? 0;
-  const remove = useChange(() => call('Operators/RemoveOperator', { name }), {
+  const send = useConditionalCall('Operators/ListOperators', {});
+  const remove = useChange(() => send('Operators/RemoveOperator', { name }), {
     refreshes: ['Operators/ListOperators', 'Audit/ReadAudit'],
     onDone: () => {
       if (isOwn) void signOut();

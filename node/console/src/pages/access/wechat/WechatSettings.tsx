@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
+import { asShown } from '@/api/conditional';
 import { useCall, useChange } from '@/api/hooks';
 import type { WechatLink, WechatSignInApp } from '@/api/types';
 import { useAccess } from '@/app/access';
@@ -60,7 +61,8 @@ export function WechatSettings() {
 function ChosenApp({ app }: { app: WechatSignInApp | undefined }) {
   const { t } = useTranslation('wechatSignIn');
   const [isChoosing, setChoosing] = useState(false);
-  const turnOff = useChange(() => call('WechatSignIn/SetWechatSignIn', {}), {
+  const shown = () => asShown('WechatSignIn/GetWechatSignIn', {});
+  const turnOff = useChange(() => call('WechatSignIn/SetWechatSignIn', {}, { condition: shown() }), {
     refreshes: ['WechatSignIn/GetWechatSignIn', 'Audit/ReadAudit'],
     onDone: () => notify(t('turnedOff')),
   });

@@ -1,4 +1,5 @@
 import { useTranslation } from 'react-i18next';
+import { ifRevision } from '@/api/conditional';
 import { database } from '@/api/database';
 import { useChange } from '@/api/hooks';
 import { notify } from '@/app/notify';
@@ -13,8 +14,8 @@ export function DropDialog({ collection, onClose }: { collection: Collection; on
   const { t } = useTranslation('data');
   const { env, rest } = usePlace();
   const format = useFormat();
-  const { name, documents, bytes, indexes } = collection;
-  const drop = useChange(() => database(env).dropCollection({ collection: name }), {
+  const { name, documents, bytes, indexes, revision } = collection;
+  const drop = useChange(() => database(env).dropCollection({ collection: name }, { condition: ifRevision(revision) }), {
     refreshes: ['Data/Execute', 'Deletions/ListDroppedCollections'],
     quiet: true,
     onDone: () => {

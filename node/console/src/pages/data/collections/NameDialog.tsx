@@ -1,5 +1,6 @@
 import { type FormEvent, useState } from 'react';
 import { useTranslation } from 'react-i18next';
+import { ifRevision } from '@/api/conditional';
 import { database } from '@/api/database';
 import { useChange } from '@/api/hooks';
 import { notify } from '@/app/notify';
@@ -27,6 +28,7 @@ export function NameDialog({ renamed, suggestion = '', onClose }: NameDialogProp
   const { env, rest } = usePlace();
   const { collections = [] } = useCollections();
   const [name, setName] = useState(renamed ?? suggestion);
+  const [condition] = useState(() => ifRevision(collections.find((one) => one.name === renamed)?.revision));
   const problem = name === renamed ? undefined : nameProblem(name, collections);
   const isReady = name !== '' && name !== renamed && !problem;
 
@@ -35,7 +37,7 @@ export function NameDialog({ renamed, suggestion = '', onClose }: NameDialogProp
     () =>
       renamed === undefined
         ? database(env).createCollection({ collection: name })
-        : database(env).renameCollection({ collection: renamed, to: name }),
+        : database(env).renameCollection({ collection: renamed, to: name }, { condition }),
     {
       refreshes: ['Data/Execute'],
       quiet: true,

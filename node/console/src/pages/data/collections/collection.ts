@@ -19,6 +19,8 @@ export interface Collection {
   indexBytes: number;
   createdAtMs: number;
   access: AccessMode;
+  /** For a change that must not reach another collection of this name. */
+  revision?: number | undefined;
 }
 
 /** Users, keys and the like: they are listed, but nobody may read them. */
@@ -42,6 +44,7 @@ export function collectionOf(described: BsonDocument): Collection {
     createdAtMs: dateMs(text('createdAt')) || 0,
     // Nobody but its creator may see a document as long as nobody has said anything else.
     access: ACCESS_MODES.find((mode) => mode === text('access.mode')) ?? 'PRIVATE',
+    revision: text('revision') ? Number(text('revision')) : undefined,
   };
 }
 

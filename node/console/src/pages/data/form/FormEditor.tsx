@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
-import { asShown } from '@/api/conditional';
+import { asShown, useAsOpened } from '@/api/conditional';
 import { useChange } from '@/api/hooks';
 import type { Condition } from '@/api/transport';
 import type { Form } from '@/api/types';
@@ -50,15 +50,19 @@ export function FormEditor({ saved, proposal, onRemoved }: FormEditorProps) {
     refreshes: ['Forms/ListForms', 'Forms/ListFormRows', 'Audit/ReadAudit'],
     quiet: true,
   });
-  const remove = useChange(() => call('Forms/RemoveForm', { env: form.env, collection: form.collection }), {
-    refreshes: ['Forms/ListForms', 'Audit/ReadAudit'],
-    onDone: () => {
-      setDraft(undefined);
-      notify(t('define.removed'));
-      onRemoved();
+  const opened = useAsOpened(isRemoving, 'Forms/ListForms', { env: proposal.env });
+  const remove = useChange(
+    () => call('Forms/RemoveForm', { env: form.env, collection: form.collection }, { condition: opened }),
+    {
+      refreshes: ['Forms/ListForms', 'Audit/ReadAudit'],
+      onDone: () => {
+        setDraft(undefined);
+        notify(t('define.removed'));
+        onRemoved();
+      },
+      quiet: true,
     },
-    quiet: true,
-  });
+  );
   // Runs after the list has been refreshed, so the old form does not reappear. Keeps what was typed meanwhile.
   const onSaved = () => {
     const present = keptDraft<FormDraft>(draftKey(proposal));

@@ -1,6 +1,8 @@
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
+import { ifRevision } from '@/api/conditional';
 import { database } from '@/api/database';
+import { isError } from '@/api/error';
 import { useChange } from '@/api/hooks';
 import { notify } from '@/app/notify';
 import { usePlace } from '@/app/place';
@@ -31,13 +33,14 @@ export function SaveAccess({ collection, read, base, access, onClose, onDone }: 
   const [seen, setSeen] = useState(base);
   const save = useChange(
     async () => {
-      const present = read ? await read() : storedAccess((await database(env).getAccess({ collection })).documents);
-      if (present.version !== seen.version) {
-        setSeen(present);
+      try {
+        await database(env).setAccess({ collection, access: writeAccess(access) }, { condition: ifRevision(seen.version) });
+        return true;
+      } catch (error) {
+        if (!isError(error, 'REVISION_CHANGED')) throw error;
+        setSeen(read ? await read() : storedAccess((await database(env).getAccess({ collection })).documents));
         return false;
       }
-      await database(env).setAccess({ collection, access: writeAccess(access) });
-      return true;
     },
     { refreshes: ['Data/Execute'], quiet: true },
   );

@@ -2,6 +2,7 @@ import { Pencil, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
+import { useAsOpened } from '@/api/conditional';
 import { useChange } from '@/api/hooks';
 import type { FunctionInfo } from '@/api/types';
 import { useAccess } from '@/app/access';
@@ -45,7 +46,8 @@ export function SettingsTab({ env, info, versions }: SettingsTabProps) {
     setOpened(limits);
     setFront('limits');
   };
-  const remove = useChange(() => call('Functions/Delete', { env, name: info.name }, { repeatable: true }), {
+  const condition = useAsOpened(front === 'delete', 'Functions/Describe', { env, name: info.name });
+  const remove = useChange(() => call('Functions/Delete', { env, name: info.name }, { repeatable: true, condition }), {
     refreshes: ['Functions/List'],
     quiet: true,
     onDone: () => {

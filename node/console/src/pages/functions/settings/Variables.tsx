@@ -1,6 +1,7 @@
 import { KeyRound, Pencil, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
+import { useAsOpened } from '@/api/conditional';
 import type { FunctionInfo } from '@/api/types';
 import { useAccess } from '@/app/access';
 import { Section } from '@/app/Page';
@@ -35,6 +36,8 @@ export function Variables({ env, info, refusal }: VariablesProps) {
   const [front, setFront] = useState<Front>();
   const close = () => setFront(undefined);
   const changes = useVariables(env, info.name, close);
+  // The page cannot compare the values of secrets, so the whole function must be unchanged.
+  const opened = useAsOpened(front !== undefined, 'Functions/Describe', { env, name: info.name });
   const variables: Variable[] = [
     ...Object.entries(info.variables).map(([name, value]) => ({ name, value })),
     ...info.secrets.map((name) => ({ name, value: undefined })),
@@ -94,7 +97,7 @@ export function Variables({ env, info, refusal }: VariablesProps) {
           taken={variables.map(({ name }) => name)}
           onClose={close}
           onSave={(name, value) =>
-            front.kind === 'secret' ? changes.saveSecret(name, value) : changes.save(name, front.value, value)
+            front.kind === 'secret' ? changes.saveSecret(name, value, opened) : changes.save(name, front.value, value)
           }
         />
       )}
@@ -105,7 +108,7 @@ export function Variables({ env, info, refusal }: VariablesProps) {
         name={front?.name ?? ''}
         losses={[t('variables.lostValue')]}
         action={t('common:remove')}
-        onConfirm={() => changes.removeSecret(front?.name ?? '')}
+        onConfirm={() => changes.removeSecret(front?.name ?? '', opened)}
       />
       {changes.conflict}
     </Section>

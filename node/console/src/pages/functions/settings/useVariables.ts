@@ -3,7 +3,7 @@ import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
 import { ifUnchanged } from '@/api/conditional';
 import { useChange } from '@/api/hooks';
-import type { CallOptions } from '@/api/transport';
+import type { CallOptions, Condition } from '@/api/transport';
 import type { ConfigureFunctionRequest } from '@/api/types';
 import { notify, notifyError } from '@/app/notify';
 import { ChangedMeanwhile } from '../config/parts';
@@ -15,8 +15,8 @@ export interface VariableChanges {
   save: (variable: string, before: string | undefined, after: string) => Promise<void>;
   /** Removes a variable at once, and offers to bring it back. */
   remove: (variable: string, before: string) => void;
-  saveSecret: (secret: string, value: string) => Promise<unknown>;
-  removeSecret: (secret: string) => Promise<unknown>;
+  saveSecret: (secret: string, value: string, condition: Condition | undefined) => Promise<unknown>;
+  removeSecret: (secret: string, condition: Condition | undefined) => Promise<unknown>;
   /** To be rendered. */
   conflict: ReactNode;
 }
@@ -50,8 +50,8 @@ export function useVariables(env: string, name: string, onSettled: () => void): 
         notifyError,
       );
     },
-    saveSecret: (secret, value) => configure({ secrets: { [secret]: value } }),
-    removeSecret: (secret) => configure({ removed: [secret] }),
+    saveSecret: (secret, value, condition) => configure({ secrets: { [secret]: value }, condition }),
+    removeSecret: (secret, condition) => configure({ removed: [secret], condition }),
     conflict,
   };
 }

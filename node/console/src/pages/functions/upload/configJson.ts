@@ -8,6 +8,8 @@ import { UploadError } from './limits';
 type Members = Record<string, unknown>;
 
 const NUMBERS = { timeout: 'timeoutS', memorySize: 'memoryMib', concurrency: 'concurrency' } as const;
+/** Members that are not part of a version, so saving one cannot apply them. */
+const ELSEWHERE = ['envVariables', 'callers', 'aclRule'] as const;
 /** A string, which stays, or a comment. */
 const COMMENT = /("(?:[^"\\]|\\.)*")|\/\/.*|\/\*[\s\S]*?\*\//g;
 const TRAILING_COMMA = /("(?:[^"\\]|\\.)*")|,(?=\s*[\]}])/g;
@@ -24,6 +26,11 @@ export function configIn(files: readonly SourceFile[], before: readonly SourceFi
   if (!written) throw new UploadError('config');
   const earlier = membersIn(textIn(before)) ?? {};
   const isChanged = (member: string) => textOf(written[member]) !== textOf(earlier[member]);
+  for (const member of ELSEWHERE) {
+    // A deploy by the CLI also keeps the setting of a member that is absent, or an empty object.
+    if (isChanged(member) && !['', '{}'].includes(textOf(written[member]))) throw new UploadError(member);
+  }
+  if (typeIn(written) !== typeIn(earlier)) throw new UploadError('type');
   const config = isChanged('triggers') || isChanged('path') ? triggersIn(written) : {};
   for (const [member, setting] of Object.entries(NUMBERS)) {
     if (isChanged(member)) config[setting] = countOf(textOf(written[member]), 'config');
@@ -44,6 +51,8 @@ export async function nextConfig(
   const changed = configIn(files, before);
   return changed && { ...(await call('Functions/Describe', { env, name })).function?.version?.config, ...changed };
 }
+
+const typeIn = (members: Members) => textOf(members.type).toLowerCase() || 'event';
 
 function triggersIn(written: Members): FunctionConfigInput {
   const timers: TimerTriggerInput[] = [];

@@ -14,7 +14,19 @@ export const ZIP_BYTES_MAX = 10 * 1024 * 1024;
 export class UploadError extends Error {
   override readonly name = 'UploadError';
 
-  constructor(readonly problem: 'empty' | 'tooMany' | 'tooLarge' | 'noZip' | 'retries' | 'config') {
+  constructor(
+    readonly problem:
+      | 'empty'
+      | 'tooMany'
+      | 'tooLarge'
+      | 'noZip'
+      | 'retries'
+      | 'config'
+      | 'envVariables'
+      | 'callers'
+      | 'aclRule'
+      | 'type',
+  ) {
     super(problem);
   }
 }

@@ -102,6 +102,14 @@ test('a change of config.json changes those settings of an existing function, an
   expect(configIn(before, before)).toBeUndefined();
 });
 
+test('a change of config.json that a version cannot hold is refused', () => {
+  const files = (members: object) => [{ path: 'config.json', text: JSON.stringify(members), bytes: 1 }];
+  const members = { envVariables: { A: '1' }, callers: [], aclRule: { invoke: false }, type: 'HTTP' };
+  for (const [name, value] of Object.entries(members)) expect(() => configIn(files({ [name]: value }))).toThrow(name);
+  expect(configIn(files({ ...members, timeout: 9 }), files(members))).toEqual({ timeoutS: 9 });
+  expect(configIn(files({ type: 'Event', envVariables: {} }))).toBeUndefined();
+});
+
 test('the retries of a database trigger in config.json are a count, or absent for the default', () => {
   const read = (retries: unknown) => {
     const text = JSON.stringify({ triggers: [{ type: 'change', collection: 'orders', retries }] });

@@ -1,5 +1,6 @@
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
+import { asShown } from '@/api/conditional';
 import { useChange } from '@/api/hooks';
 import type { FunctionVersion, SourceFile } from '@/api/types';
 import { useAccess } from '@/app/access';
@@ -43,7 +44,12 @@ export function VersionDiff({ env, name, live, versions, from, to, onChoose, onC
   const rollback = useChange(
     // Once more it does the same.
     async (step: { number: number; instead: number }) => {
-      await call('Functions/Rollback', { env, name, number: step.number }, { repeatable: true, timeoutMs: ROLLBACK_MS });
+      const condition = asShown('Functions/Describe', { env, name });
+      await call(
+        'Functions/Rollback',
+        { env, name, number: step.number },
+        { condition, repeatable: true, timeoutMs: ROLLBACK_MS },
+      );
       return step;
     },
     {

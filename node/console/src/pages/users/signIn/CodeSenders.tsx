@@ -2,6 +2,7 @@ import { Pencil, Plus, Send, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
+import { useConditionalCall } from '@/api/conditional';
 import { useCall, useChange } from '@/api/hooks';
 import type { CodeSender } from '@/api/types';
 import { useAccess } from '@/app/access';
@@ -140,7 +141,8 @@ function TestSender({ channel, onClose }: DialogProps) {
 function RemoveSender({ channel, onClose }: DialogProps) {
   const { t } = useTranslation(['users', 'common']);
   const { env } = usePlace();
-  const remove = useChange(() => call('CodeSenders/RemoveCodeSender', { env, channel }), {
+  const send = useConditionalCall('CodeSenders/ListCodeSenders', { env });
+  const remove = useChange(() => send('CodeSenders/RemoveCodeSender', { env, channel }), {
     refreshes: ['CodeSenders/ListCodeSenders', 'Audit/ReadAudit'],
     onDone: () => notify(t('senders.removed')),
     quiet: true,

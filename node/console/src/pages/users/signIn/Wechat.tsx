@@ -188,8 +188,9 @@ function SetSecret({ app, onSaved, onClose }: SetSecretProps) {
 function RemoveApp({ appid, onClose }: { appid: string; onClose: () => void }) {
   const { t } = useTranslation(['users', 'common']);
   const { env } = usePlace();
+  const send = useConditionalCall('Auth/ListWechat', { env });
   // Without a secret the cluster forgets the app.
-  const remove = useChange(() => call('Auth/SetWechat', { env, appid, secret: '' }, { repeatable: true }), {
+  const remove = useChange(() => send('Auth/SetWechat', { env, appid, secret: '' }, { repeatable: true }), {
     refreshes: [...REFRESHES],
     onDone: () => notify(t('signIn.wechat.removed', { appid })),
     quiet: true,
