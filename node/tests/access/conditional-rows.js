@@ -1,13 +1,14 @@
 'use strict';
-// What each RPC does about a stale or a repeated request. conditional.test.js sends the requests of the first three tables.
+// What each RPC does about a stale or a repeated request. conditional.test.js sends the requests of all tables but the last.
 
+const { randomBytes } = require('node:crypto');
 const path = require('node:path');
 const { scratch } = require('../lib/programs');
-const { ENV: env } = require('./client');
+const { ENV: env, field, grpc } = require('./client');
 const { entries } = require('./entries');
 const shop = require('./shop');
 
-const { APPID, PASSWORD, base64, formOf, servers } = shop;
+const { APPID, PASSWORD, base64, callers, execute, formOf, manage, servers } = shop;
 
 /**
  * @typedef {object} Replacing An RPC that takes `If-Match` and `If-None-Match`.
@@ -21,6 +22,8 @@ const setting = (method) => shop.settings()[method];
 const FUNCTION = ['Functions/Describe', { env, name: 'edited' }];
 /** @type {[string, object]} */
 const OPERATORS = ['Operators/ListOperators', {}];
+/** @type {[string, object]} */
+const SITE = ['Sites/Describe', { env }];
 
 /** In the order in which they can run. @type {Record<string, Replacing>} */
 const REPLACING = {
@@ -45,10 +48,36 @@ const REPLACING = {
   'Functions/DeploySource': { read: FUNCTION, message: (n) => ({ env, name: 'edited', files: [{ path: 'index.js', text: `exports.main = () => ${n};` }], force: true }) },
   'Functions/Configure': { read: FUNCTION, message: (n) => ({ env, name: 'edited', variables: { N: `${n}` } }) },
   'Functions/Rollback': { read: FUNCTION, message: (n) => ({ env, name: 'edited', number: n === 4 ? 3 : 1 + (n % 2) }) },
+  'Sites/Deploy': { read: SITE, message: (n) => ({ env, upload: randomBytes(16).toString('base64'), files: [{ path: 'index.html' }, { path: `${n}.html` }] }) },
+  'Sites/Rollback': { read: SITE, message: (n) => ({ env, number: n === 4 ? 3 : 1 + (n % 2) }) },
   'Wechat/SetPayMerchant': { read: ['Wechat/ListPayMerchants', { env }], message: (n) => ({ ...setting('Wechat/SetPayMerchant'), certificateSerial: `ABCDEF${n}` }) },
   'Wechat/SetOpenApiMethod': { read: ['Wechat/ListOpenApiMethods', { env }], message: (n) => ({ env, method: { name: 'shop.open', path: `/shop/${n}`, encoding: 'json' } }) },
   'MessagePush/SetPushApp': { read: ['MessagePush/ListPushApps', { env }], message: (n) => ({ ...setting('MessagePush/SetPushApp'), token: `token${n}` }) },
   'Auth/SetWechat': { read: ['Auth/ListWechat', { env }], message: (n) => ({ ...setting('Auth/SetWechat'), secret: `secret${n}` }) },
+};
+
+/** RPCs that remove with `If-Match`: the row above that replaces the same thing, and the request. @type {Record<string, [string, () => object]>} */
+const REMOVING = {
+  'Alerts/RemoveAlertReceiver': ['Alerts/SetAlertReceiver', () => ({ name: 'duty' })],
+  'Backups/RemoveBackupSchedule': ['Backups/SetBackupSchedule', () => ({})],
+  'Forms/RemoveForm': ['Forms/SetForm', () => ({ env, collection: 'goods' })],
+  'Operators/RemoveOperator': ['Operators/SetOperatorRoles', () => ({ name: 'colleague' })],
+  'Upstreams/RemoveAiProvider': ['Upstreams/SetAiProvider', () => ({ env, name: 'model' })],
+  'Upstreams/RemoveService': ['Upstreams/SetService', () => ({ env, name: 'stock' })],
+  'CodeSenders/RemoveCodeSender': ['CodeSenders/SetCodeSender', () => ({ env, channel: 'sms' })],
+  'Functions/Delete': ['Functions/Configure', () => ({ env, name: 'edited' })],
+  'Sites/Delete': ['Sites/Deploy', () => ({ env })],
+  'Wechat/RemovePayMerchant': ['Wechat/SetPayMerchant', () => ({ env, mchId: setting('Wechat/SetPayMerchant').mchId })],
+  'Wechat/RemoveOpenApiMethod': ['Wechat/SetOpenApiMethod', () => ({ env, name: 'shop.open' })],
+  'MessagePush/RemovePushApp': ['MessagePush/SetPushApp', () => ({ env, appid: APPID })],
+};
+
+/** Operations that take a collection's revision in `If-Match`. Each request differs for `n` 0 and 1. @type {Record<string, (collection: string, n: number) => object>} */
+const OF_COLLECTIONS = {
+  'Data/Execute set_access': (collection, n) => ({ setAccess: { collection, access: { mode: n ? 'READONLY' : 'ADMINONLY' } } }),
+  'Data/Execute set_validator': (collection, n) => ({ setValidator: { collection, schema: { required: [`f${n}`] }, level: 'WARN' } }),
+  'Data/Execute rename_collection': (collection, n) => ({ renameCollection: { collection, to: `${collection}_${n}` } }),
+  'Data/Execute drop_collection': (collection) => ({ dropCollection: { collection } }),
 };
 
 /** RPCs that take `Idempotency-Key`, with the RPC that lists what they create. */
@@ -62,7 +91,19 @@ const UNNAMED = {
 const data = (operation) => ['Data/Execute', { env, ...operation }];
 const absent = { absent: true };
 
-/** RPCs that never replace what has the name, or not with the condition in their request. @type {Record<string, Replacing>} */
+/**
+ * @typedef {object} Creating An RPC that never replaces what has the name, or not with the condition in its request.
+ * @property {[string, object]} read The RPC that shows the thing, and its request.
+ * @property {(response: any) => unknown} [stable] The part of its response that does not change by itself.
+ * @property {() => Promise<any>} [prepare] Its result is passed to `message`.
+ * @property {(n: number, prepared: any) => any} message The request for 0 succeeds, and that for 1 would overwrite its work.
+ * @property {(message: any) => Promise<import('./client').Reply>} [send] Sends an RPC that has no JSON form.
+ */
+
+/** Twice creates something and deletes it. Returns what identifies each. @type {(once: (n: number) => Promise<string>) => Promise<string[]>} */
+const twice = async (once) => [await once(0), await once(1)];
+
+/** @type {Record<string, Creating>} */
 const CREATING = {
   'Cluster/CreateEnvironment': { read: ['Cluster/ListEnvironments', {}], message: () => ({ name: 'second' }) },
   'Aliases/AddAlias': { read: ['Aliases/ListAliases', { env }], message: () => ({ env, alias: 'former' }) },
@@ -73,14 +114,63 @@ const CREATING = {
   'FileMoves/MoveFile': { read: ['Storage/Stat', { env, path: 'moved' }], message: (n) => ({ env, from: n ? 'put' : 'copy', to: 'moved' }) },
   'Data/Execute create_collection': { read: data({ listIndexes: { collection: 'notes' } }), message: () => ({ env, createCollection: { collection: 'notes' } }) },
   'Data/Execute insert': { read: data({ find: { collection: 'notes' } }), message: (n) => ({ env, insert: { collection: 'notes', documents: [{ _id: 'a', n }] } }) },
-  'Data/Execute rename_collection': {
+  'Data/Execute rename_collection, to a name in use': {
     read: data({ find: { collection: 'books' } }),
     message: (n) => ({ env, renameCollection: { collection: n ? 'orders' : 'notes', to: 'books' } }),
   },
+  'Data/Execute update': {
+    read: data({ find: { collection: 'books' } }),
+    message: (n) => ({ env, update: { collection: 'books', filter: { _id: 'a', n: 0 }, update: { $set: { n: n + 1 } } } }),
+  },
+  'Data/Execute create_index': {
+    read: data({ listIndexes: { collection: 'books' } }),
+    stable: ({ described }) => described.documents.map((/** @type {any} */ index) => index.fields),
+    message: (n) => ({ env, createIndex: { collection: 'books', name: 'by_field', fields: [{ path: `f${n}` }] } }),
+  },
+  'Documents/Execute': {
+    read: data({ find: { collection: 'books' } }),
+    message: (n) => ({ env, bulkWrite: { items: [{ insert: { collection: 'books', documents: [{ _id: 'b', n }] } }] } }),
+  },
+  'Forms/SaveFormRow': {
+    read: data({ find: { collection: 'goods' } }),
+    prepare: async () => (await manage('Forms/SaveFormRow', { env, collection: 'goods', values: { note: 'tea' } })).row,
+    message: (n, previous) => ({ env, collection: 'goods', previous, values: { note: `${n}` } }),
+  },
+  'Functions/Deploy': {
+    read: ['Functions/Describe', { env, name: 'based' }],
+    prepare: () => manage('Functions/DeploySource', { env, name: 'based', files: [{ path: 'index.js', text: 'exports.main = () => 0;' }] }),
+    message: (n) => ({ env, functions: [{ name: 'based', base: 1, config: { timeoutS: 10 + n } }] }),
+  },
+  'Storage/Commit': {
+    read: ['Storage/Stat', { env, path: 'commit' }],
+    // An empty file with the condition `absent`. A second commit would give it another version.
+    message: () => [field(1, env), field(2, randomBytes(16)), field(3, field(1, 'commit'), field(5, Buffer.from([8, 1])))],
+    send: (fields) => grpc(callers['key*'], 'Storage/Commit', ...fields),
+  },
+  'Storage/Restore': {
+    read: ['Storage/Stat', { env, path: 'restored' }],
+    prepare: () => twice(async (n) => {
+      const { file } = await manage('Storage/Put', { env, file: { path: 'restored' }, content: base64(`${n}`) });
+      await manage('Storage/Delete', { env, path: 'restored' });
+      return file.version;
+    }),
+    message: (n, versions) => ({ env, version: versions[n] }),
+  },
+  'Deletions/RestoreCollection': {
+    read: data({ find: { collection: 'restored' } }),
+    prepare: () => twice(async (n) => {
+      await execute({ createCollection: { collection: `old${n}` } });
+      await execute({ insert: { collection: `old${n}`, documents: [{ n }] } });
+      await execute({ dropCollection: { collection: `old${n}` } });
+      const { collections } = await manage('Deletions/ListDroppedCollections', { env });
+      return collections.find((/** @type {any} */ { name }) => name === `old${n}`).id;
+    }),
+    message: (n, ids) => ({ env, id: ids[n], name: 'restored' }),
+  },
 };
 
-/** The verbs of RPCs that change nothing, or that only remove or end something. */
-const VERBS = /\/(List|Get|Describe|Read|Check|Plan|Test|Verify|Remove|Delete|Purge|Discard|Revoke|Cancel)(?![a-z])/;
+/** The verbs of RPCs that change nothing. */
+const VERBS = /\/(List|Get|Describe|Read|Check|Plan|Test|Verify)(?![a-z])/;
 
 /** All other RPCs, by the reason that they have no request here. */
 const OTHERS = {
@@ -88,7 +178,13 @@ const OTHERS = {
     Insight/Series Insight/SlowQueries Insight/FunctionFigures Insight/Events Operators/FirstRun Operators/WhoAmI PersonalData/ExportUser
     RestoreData/FindObject Rules/Try Storage/Parameters Storage/Stat Storage/Link Storage/Missing Storage/Usage Traces/SearchFunctionLogs
     list_collections find count list_indexes explain get_access`,
-  'only removes or ends something': 'Operators/SignOut PersonalData/EraseUser WechatSignIn/UnlinkWechat drop_collection drop_index remove',
+  'removes or ends something by an id that is never used again': `Operators/SignOut Operators/RevokeOperatorSessions PersonalData/EraseUser Auth/DeleteUser
+    Auth/RevokeSessions Auth/DeleteTicketKey Cluster/DeleteKey Cluster/RemoveNode JoinTokens/RevokeJoinToken PublishableKeys/DeletePublishableKey
+    Deletions/PurgeCollection DeadLetters/DiscardDeadLetters DelayedCalls/CancelDelayedCalls Wechat/DiscardPayNotice Payments/DiscardPayOrder
+    RestoreData/CancelRestore Forms/RemoveFormRow`,
+  'removes what its request selects: by a filter, a file condition or a path': 'Storage/Delete FilePurge/PurgeFiles remove',
+  'removes something that holds no data, whatever it is': 'Aliases/RemoveAlias WechatSignIn/UnlinkWechat drop_index',
+  'has a test of its own in conditional.test.js': 'Deletions/DeleteEnvironment Deletions/PurgeEnvironment Deletions/RestoreEnvironment',
   'is a step of a sign-in': `Operators/SignIn Operators/Refresh Operators/AddFirstOperator Operators/BeginScan Operators/ConfirmScan Operators/TakeScan
     WechatSignIn/BeginWechatScan WechatSignIn/BeginWechatLink WechatSignIn/TakeWechatScan`,
   'runs or records work, and names nothing that it could replace': `Audit/NoteMovement Auth/RotateSigningKey Bulk/BeginImport Bulk/FinishImport Bulk/BeginMerge
@@ -98,20 +194,18 @@ const OTHERS = {
     Timers/RunTimer Trials/RunScript Trials/CallAsUser Upgrades/FinalizeUpgrade Wechat/RetryPayNotice open_session`,
   'is part of a backup, a restore or an undo, which have their own checks': `BackupData/BeginBackup BackupData/BeginRestore BackupData/WriteChunks
     BackupData/WriteDocuments BackupData/DefineCollection BackupData/FinishRestore Backups/StartRestore Restores/RunRestore RestoreData/ReconcileRestore
-    Deletions/RestoreCollection Deletions/RestoreEnvironment Storage/Restore History/Undo`,
-  'has its condition in the request: a filter, a base version, a file condition, the previous row or the same definition': `Data/Call Documents/Call
-    Documents/Execute Functions/Deploy Storage/Commit Forms/SaveFormRow update aggregate create_index`,
+    History/Undo`,
+  'is a stream of the operations of Data/Execute or Documents/Execute': 'Data/Call Documents/Call',
+  'replaces a collection only with `$out`, which asks for that': 'aggregate',
   'sets one value, whatever it was': `Auth/SetUserDisabled Auth/ResetPassword UserAddresses/SetUserAddress Placement/SetBalancing Placement/SetGroupCount`,
-  'keeps the version that it replaces': 'Sites/Deploy Sites/Rollback',
-  'has no condition in the database': 'set_access set_validator',
 };
 
 /** The RPCs that have no row, and the rows that have no RPC. */
 function mismatches() {
   const rpcs = [...entries()].filter((entry) => /^\w+\/\w+/.test(entry));
   const others = Object.values(OTHERS).flatMap((names) => names.split(/\s+/)).map((name) => (name.includes('/') ? name : `Data/Execute ${name}`));
-  const rows = [...Object.keys({ ...REPLACING, ...UNNAMED, ...CREATING }), ...others];
+  const rows = [...Object.keys({ ...REPLACING, ...REMOVING, ...OF_COLLECTIONS, ...UNNAMED, ...CREATING }).map((row) => row.split(',')[0]), ...others];
   return [...rpcs.filter((rpc) => !rows.includes(rpc) && !VERBS.test(rpc)), ...rows.filter((row) => !rpcs.includes(row))];
 }
 
-module.exports = { CREATING, REPLACING, UNNAMED, mismatches };
+module.exports = { CREATING, OF_COLLECTIONS, REMOVING, REPLACING, UNNAMED, mismatches };

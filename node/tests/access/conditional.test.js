@@ -4,11 +4,11 @@
 const assert = require('node:assert/strict');
 const { before, test } = require('node:test');
 const { ENV: env, post } = require('./client');
-const { CREATING, REPLACING, UNNAMED, mismatches } = require('./conditional-rows');
+const { CREATING, OF_COLLECTIONS, REMOVING, REPLACING, UNNAMED, mismatches } = require('./conditional-rows');
 const { must } = require('./outcome');
 const shop = require('./shop');
 
-const { PASSWORD, callers, manage, servers } = shop;
+const { PASSWORD, callers, execute, manage, servers } = shop;
 const IF_ABSENT = { 'if-none-match': '*' };
 
 /** @type {(method: string, message: object, headers?: Record<string, string>) => ReturnType<typeof post>} */
@@ -17,7 +17,7 @@ const send = (method, message, headers) => post(callers['key*'], `/yunbase.v1.${
 /** The condition that things are as a read finds them now. @param {[string, object]} read */
 async function asRead([method, message]) {
   const reply = await send(method, message);
-  assert.match(reply.headers?.etag ?? '', /^"[\w-]*"$/, reply.text);
+  assert.match(reply.headers?.etag ?? '', /^"[\w.-]*"$/, reply.text);
   return { 'if-match': String(reply.headers?.etag) };
 }
 
@@ -64,19 +64,76 @@ for (const [method, list] of Object.entries(UNNAMED)) {
   });
 }
 
-for (const [method, { read, message }] of Object.entries(CREATING)) {
+for (const [method, { read, stable, prepare, message, send: own }] of Object.entries(CREATING)) {
   test(`${method} leaves what has the name`, async () => {
-    const shown = async () => ({ ...await manage(...read), leader: undefined });
-    await must(send(method, message(0)));
+    const shown = () => manage(...read).then(stable ?? ((response) => ({ ...response, leader: undefined })));
+    const prepared = await prepare?.();
+    const request = (/** @type {number} */ n) => (own ? own(message(n, prepared)) : send(method, message(n, prepared)));
+    await must(request(0));
     const created = await shown();
-    await send(method, message(1));
+    await request(1);
     assert.deepEqual(await shown(), created);
   });
 }
 
+for (const [method, operation] of Object.entries(OF_COLLECTIONS)) {
+  test(`${method} changes only the collection that was read`, async () => {
+    const collection = shop.newName();
+    const revision = async () => {
+      if (method.endsWith('set_access')) return (await execute({ getAccess: { collection } })).described.documents[0].version;
+      const { documents } = (await execute({ listCollections: {} })).described;
+      return documents.find((/** @type {any} */ { name }) => name === collection)?.revision;
+    };
+    /** @type {(n: number, read: any) => Promise<string | undefined>} */
+    const failureOf = async (n, read) => {
+      const { status, json, text } = await send(method, { env, ...operation(collection, n) }, { 'if-match': `"${read.$numberLong ?? read}"` });
+      assert.equal(status, 200, text);
+      return json.failure?.code;
+    };
+    await execute({ createCollection: { collection } });
+    const stale = await revision();
+    assert.equal(await failureOf(0, stale), undefined);
+    // Another collection takes the name of one that has gone.
+    if (!await revision()) await execute({ createCollection: { collection } });
+    const present = await revision();
+    assert.equal(await failureOf(1, stale), 'REVISION_CHANGED');
+    assert.deepEqual(await revision(), present);
+    assert.equal(await failureOf(1, present), undefined);
+  });
+}
+
+test('a list that is too long for a revision of each item must be unchanged as a whole', async () => {
+  const set = (/** @type {number} */ at, path = '/shop') => ({ env: 'other', method: { name: `shop.m${at}`, path, encoding: 'json' } });
+  await Promise.all(Array.from({ length: 7 }, async (_, lane) => {
+    for (let at = lane; at < 301; at += 7) await manage('Wechat/SetOpenApiMethod', set(at));
+  }));
+  const read = await asRead(['Wechat/ListOpenApiMethods', { env: 'other' }]);
+  assert.match(read['if-match'], /^"301\./);
+  await must(send('Wechat/SetOpenApiMethod', set(5, '/first'), read));
+  await refused(send('Wechat/SetOpenApiMethod', set(5, '/second'), read), 'REVISION_CHANGED');
+});
+
+test('a deletion or a purge does not reach a later environment of the same name', async () => {
+  const name = { name: 'reused' };
+  const [live, deleted] = ['Cluster/ListEnvironments', 'Deletions/ListDeletedEnvironments'].map((method) => () => asRead([method, {}]));
+  await manage('Cluster/CreateEnvironment', name);
+  const first = await live();
+  await must(send('Deletions/DeleteEnvironment', name, first));
+  const firstDeleted = await deleted();
+  await must(send('Deletions/PurgeEnvironment', name, firstDeleted));
+
+  await manage('Cluster/CreateEnvironment', name);
+  await refused(send('Deletions/DeleteEnvironment', name, first), 'REVISION_CHANGED');
+  assert.equal((await send('Deletions/RestoreEnvironment', name)).status, 404);
+  await manage('Deletions/DeleteEnvironment', name);
+  await refused(send('Deletions/PurgeEnvironment', name, firstDeleted), 'REVISION_CHANGED');
+  await manage('Deletions/RestoreEnvironment', name);
+});
+
 test('a new environment takes neither the name nor the alias of another', async () => {
   await manage('Aliases/AddAlias', { env: 'other', alias: 'nickname' });
   for (const name of ['other', 'nickname']) await refused(send('Cluster/CreateEnvironment', { name }, IF_ABSENT), 'NAME_EXISTS');
+  await refused(send('Cluster/CreateEnvironment', { name: 'nickname' }), 'NAME_EXISTS');
   assert.equal((await must(send('Cluster/CreateEnvironment', { name: 'third' }, IF_ABSENT))).created, true);
 });
 
@@ -113,7 +170,8 @@ test('a deleted environment stays in the backup schedule, but an unknown one can
 test('a condition that would be ignored is refused', async () => {
   /** @type {[string, Record<string, string>][]} */
   const cases = [
-    ['Upstreams/RemoveService', { 'if-match': '""' }],
+    ['Aliases/RemoveAlias', { 'if-match': '""' }],
+    ['Data/Execute', { 'if-match': '"text"' }],
     ['Upstreams/SetService', { 'idempotency-key': 'first' }],
     ['Upstreams/SetService', { 'if-match': '*' }],
     ['Upstreams/SetService', { 'if-match': '""', ...IF_ABSENT }],
@@ -124,3 +182,18 @@ test('a condition that would be ignored is refused', async () => {
     assert.match(json.message, /`(If-Match|Idempotency-Key)/);
   }
 });
+
+// These come last, because the other tests need what they remove.
+for (const [method, [setter, removal]] of Object.entries(REMOVING)) {
+  test(`${method} removes only what was read`, async () => {
+    const { read, message } = REPLACING[setter];
+    await must(send(setter, message(0)));
+    const stale = await asRead(read);
+    await must(send(setter, message(1)));
+    const present = await asRead(read);
+    await refused(send(method, removal(), stale), 'REVISION_CHANGED');
+    assert.deepEqual(await asRead(read), present);
+    await must(send(method, removal(), present));
+    assert.notEqual((await send(...read)).headers?.etag, present['if-match']);
+  });
+}

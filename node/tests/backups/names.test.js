@@ -210,7 +210,8 @@ describe('a copy', () => {
     assert.deepEqual(await reached(), ['drill', null, 'drill']);
 
     const takesName = /`prod` is an alias of environment `drill`/;
-    await site.refuses(['env', 'create', 'prod', '--dry-run'], 0, takesName);
+    assert.match((await site.attempt(['env', 'create', 'prod'])).stderr, takesName);
+    assert.deepEqual(await reached(), ['drill', null, 'drill']);
     await site.refuses(['backup', 'restore', ...repo, '--yes'], 0, takesName);
     assert.deepEqual(await reached(), ['prod', 'prod', null]);
     await site.refuses(['env', 'alias', 'add', 'prod', '--env', 'drill'], 0, /environment `prod` exists/);

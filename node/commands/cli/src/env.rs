@@ -62,18 +62,15 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
             let known = environments(management).await?;
             Ok(would(match known.iter().find(|env| env.name == name) {
                 Some(env) => format!("change nothing: environment {name} already exists in group {}", env.group),
-                None => {
-                    management.warn_if_alias(&name).await;
-                    format!("create environment {name}")
-                }
+                None => match management.holders_of_alias(&name).await.first() {
+                    Some(env) => format!("create environment {name}, unless apps reach {env} by that alias"),
+                    None => format!("create environment {name}"),
+                },
             }))
         }
         Verb::Create { name, .. } => {
             let request = CreateEnvironmentRequest { name: name.clone() };
             let answer = management.create_environment(request).await?;
-            if answer.created {
-                management.warn_if_alias(&name).await;
-            }
             Ok(Printed::Value(json!({
                 "environment": name, "group": answer.group, "created": answer.created,
             })))

@@ -10,6 +10,7 @@
 mod attempts;
 mod author;
 mod call_reads;
+mod conditional;
 mod conditions;
 mod confirmations;
 mod contact;
@@ -67,6 +68,7 @@ use crate::rates::Rates;
 use crate::sessions::SessionPool;
 use crate::transactions::{Queues, Registry};
 
+pub use conditional::IfUnchanged;
 pub use contact::Contact;
 pub use cursors::SortedPage;
 pub use fail_fast::FailFast;
@@ -238,6 +240,9 @@ impl Router {
         }
         if matches!(&call.op, Op::SetAccess { collection, .. } if collection == FILES) {
             Box::pin(self.make_files(group, &call)).await?;
+        }
+        if let Some(expected) = conditional::expected_of(&call.op) {
+            return Box::pin(self.write_if_unchanged(group, call, expected)).await;
         }
         let call = self.with_choice_of_triggers(call)?;
         Box::pin(self.run_write(group, &call)).await

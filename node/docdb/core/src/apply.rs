@@ -89,7 +89,7 @@ pub(crate) fn command(
     let (changed_before, done_to) = (progress.counts.modified, progress.done_to.clone());
     let write = |state: &mut State, draft: &mut Draft<'_>| -> Result<Executed, Failure> {
         let executed = execute(state, draft, &place, &command, progress)?;
-        definition::log(state, draft, &place, &command.env, &command.op)?;
+        definition::log(state, draft, &place, &command.env, command.op.parts().0)?;
         Ok(executed)
     };
     let executed = match &conditions.fence {
@@ -178,6 +178,9 @@ fn execute(
 ) -> Result<Executed, Failure> {
     let env = command.env.as_str();
     let (op, guard) = command.op.parts();
+    if let WriteOp::IfUnchanged { revision, .. } = command.op {
+        crate::revision::check(state, env, op, revision)?;
+    }
     let runs_triggers = !matches!(command.op, WriteOp::WithoutTriggers(_));
     let find = |state: &State, name: &str| {
         let collection = state.catalog.require(env, name).cloned()?;
@@ -263,9 +266,10 @@ fn execute(
         WriteOp::CommitChecked(checked) => transaction::commit_checked(state, draft, place, env, checked),
         WriteOp::Guarded { .. } => Err(Error::internal("access guards cannot be nested").into()),
         WriteOp::Authored { .. } => Err(Error::internal("authors cannot be nested").into()),
-        WriteOp::Fenced { .. } | WriteOp::Repeated { .. } | WriteOp::WithoutTriggers(_) => {
-            Err(Error::internal("conditions cannot be nested").into())
-        }
+        WriteOp::Fenced { .. }
+        | WriteOp::Repeated { .. }
+        | WriteOp::WithoutTriggers(_)
+        | WriteOp::IfUnchanged { .. } => Err(Error::internal("conditions cannot be nested").into()),
         WriteOp::History { collection, step } => history::execute(state, draft, place, (env, collection), step),
         WriteOp::Expire { collection, index, ids } => expiry::step(state, draft, place, (*collection, *index), ids),
         WriteOp::SetValidator { collection, schema, level } => {

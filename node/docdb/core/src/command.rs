@@ -194,6 +194,11 @@ pub(crate) enum WriteOp {
     },
     /// An insert, update or removal that change triggers do not see. From feature level 6.
     WithoutTriggers(Box<WriteOp>),
+    /// A change of a collection that must be as it was read. From feature level 6.
+    IfUnchanged {
+        revision: u64,
+        op: Box<WriteOp>,
+    },
 }
 
 impl WriteOp {
@@ -201,7 +206,7 @@ impl WriteOp {
     pub(crate) fn parts(&self) -> (&Self, Option<&Guard>) {
         match self {
             Self::Guarded { guard, op } => (op, Some(guard)),
-            Self::WithoutTriggers(op) => (op, None),
+            Self::WithoutTriggers(op) | Self::IfUnchanged { op, .. } => (op, None),
             op => (op, None),
         }
     }

@@ -47,6 +47,8 @@ pub enum ErrorCode {
     OutcomeUnknown,
     /// A write to many documents has failed after changing some of them. Stored from feature level 6.
     PartialWrite,
+    /// A collection is no longer as the caller has read it. Stored from feature level 6.
+    RevisionChanged,
 }
 
 impl ErrorCode {
@@ -70,6 +72,7 @@ impl ErrorCode {
             Self::TransactionConflict => "DATABASE_TRANSACTION_CONFLICT",
             Self::OutcomeUnknown => "OUTCOME_UNKNOWN",
             Self::PartialWrite => "DATABASE_PARTIAL_WRITE",
+            Self::RevisionChanged => "REVISION_CHANGED",
         }
     }
 }

@@ -153,6 +153,7 @@ fn write_operations() {
         },
         WriteOp::Repeated { age_ms: 1, op: Box::new(WriteOp::OpenSession) },
         WriteOp::WithoutTriggers(Box::new(WriteOp::OpenSession)),
+        WriteOp::IfUnchanged { revision: 1, op: Box::new(WriteOp::OpenSession) },
     ];
     check(&variants, include_str!("golden/write_op.txt"));
 }
@@ -223,6 +224,7 @@ fn operations() {
             name: Some(SessionSequence { session: 2, sequence: 3 }),
         })),
         Op::WithoutTriggers(inner()),
+        Op::IfUnchanged { revision: 1, op: inner() },
     ];
     check(&variants, include_str!("golden/op.txt"));
 }

@@ -101,6 +101,7 @@ mod query_check;
 pub mod raw_bson;
 mod read;
 pub mod reader;
+pub mod revision;
 mod sample;
 mod scan;
 mod semantics;

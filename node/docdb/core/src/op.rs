@@ -279,6 +279,13 @@ pub enum Op {
     Rehearse(Box<Rehearsal>),
     /// An insert, update or removal that change triggers do not see. Only the router makes it. From feature level 6.
     WithoutTriggers(Box<Op>),
+    /// A change of a collection that must be as it was read; see [`crate::revision`]. Only the router makes it. From feature level 6.
+    IfUnchanged {
+        /// The version of the rules, or the revision of the collection.
+        revision: u64,
+        /// The change.
+        op: Box<Op>,
+    },
 }
 
 impl Op {
@@ -343,6 +350,7 @@ impl Op {
             | Self::Guarded { op: inner, .. }
             | Self::GuardedJoin { op: inner, .. }
             | Self::Positioned(inner)
+            | Self::IfUnchanged { op: inner, .. }
             | Self::WithoutTriggers(inner) => inner.collection(),
             Self::Rehearse(rehearsal) => rehearsal.write.collection(),
         }

@@ -104,6 +104,7 @@ fn of_op(env: &str, op: &WriteOp) -> Urgency {
         WriteOp::Authored { op, .. }
         | WriteOp::Fenced { op, .. }
         | WriteOp::Repeated { op, .. }
+        | WriteOp::IfUnchanged { op, .. }
         | WriteOp::WithoutTriggers(op) => of_op(env, op),
         WriteOp::History { step, .. } => match step {
             history::Step::Undo { .. } | history::Step::CheckedUndo { .. } => Urgency::Ordinary,

@@ -397,6 +397,10 @@ fn work(op: Op) -> Result<Work> {
             catalog::check_access(&access)?;
             WriteOp::SetAccess { collection, access }
         }
+        Op::IfUnchanged { revision, op } => match work(*op)? {
+            Work::Direct(op) => WriteOp::IfUnchanged { revision, op },
+            _ => return Err(Error::internal("this write operation does not accept a revision")),
+        },
         Op::Manage(op) => match *op {
             ManageOp::Command(command) => WriteOp::Manage(command),
             ManageOp::Automatic { collection, step } => WriteOp::Automatic { collection, step },

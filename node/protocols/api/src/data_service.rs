@@ -8,6 +8,7 @@ mod distinct;
 mod documents;
 mod feed;
 mod merges;
+mod revisions;
 mod triggers;
 mod validators;
 mod watches;
@@ -30,13 +31,14 @@ use yunbase_base::imports::UnfinishedImports;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::transact::Transact;
 use yunbase_docdb_core::op::{Op, OpReply};
+use yunbase_docdb_core::revision;
 use yunbase_insight::Recorder;
 use yunbase_net::multiplex::{StreamLimits, serve};
 use yunbase_net::status::status_of;
 use yunbase_protocol::proto::data_server::{Data, DataServer};
 use yunbase_protocol::proto::{self, RequestFrame, ResponseFrame};
 use yunbase_realtime::Realtime;
-use yunbase_router::{Contact, Leaders, OpenSessions, SortedPage, WithoutTriggers};
+use yunbase_router::{Contact, IfUnchanged, Leaders, OpenSessions, SortedPage, WithoutTriggers};
 
 pub use self::dependents::Dependents;
 pub use self::triggers::Choice;
@@ -72,6 +74,8 @@ struct Way {
     /// By `Execute`, as those of the JSON API do.
     is_single: bool,
     triggers: Choice,
+    /// The revision that the collection must have.
+    expected: Option<u64>,
 }
 
 /// A request whose caller has been admitted to its environment.
@@ -150,7 +154,11 @@ impl DataService {
         if way.is_single {
             wire::check_explicit(&op)?;
         }
-        match wire::decode_op(op)? {
+        let decoded = wire::decode_op(op)?;
+        if way.expected.is_some() && !matches!(&decoded, wire::DecodedOp::Op(op) if revision::applies_to(op)) {
+            return Err(revisions::not_taken());
+        }
+        match decoded {
             wire::DecodedOp::OpenSession => {
                 context.admitted.access.check(Action::SchemaView, Place::Environment(&context.env))?;
                 let open = || self.sessions.open_session(context.env.clone(), context.deadline);
@@ -162,10 +170,14 @@ impl DataService {
             }
             wire::DecodedOp::Op(mut op) => {
                 let page = SortedPage::prepare(&mut op);
+                let gets_revisions = way.is_single && matches!(op, Op::ListCollections);
                 let session = wire::session(request.session, request.sequence);
                 let mut reply = self.run_op(&context, op, session, read_level, request_id).await?;
                 if let Some(page) = page {
                     page.mark(&mut reply);
+                }
+                if gets_revisions {
+                    revisions::add_to(&mut reply);
                 }
                 Ok(wire::replied(reply))
             }
@@ -237,7 +249,14 @@ impl DataService {
                 false => failure,
             })?;
         }
-        let gate = self.gate(admitted, may_write && way.triggers == Choice::Skip);
+        let mut inner = self.execute.clone();
+        if may_write && way.triggers == Choice::Skip {
+            inner = Arc::new(WithoutTriggers(inner));
+        }
+        if let Some(expected) = way.expected {
+            inner = Arc::new(IfUnchanged(inner, expected));
+        }
+        let gate = self.gate(admitted, inner);
         let execute = || gate.execute(call);
         let outcome = match contact {
             Some(contact) if needs_majority => contact.unless_lost(if_broken_off, execute).await,
@@ -249,12 +268,9 @@ impl DataService {
         outcome
     }
 
-    fn gate(&self, admitted: &Admitted, skips_triggers: bool) -> Gate {
+    fn gate(&self, admitted: &Admitted, execute: Arc<dyn Execute>) -> Gate {
         Gate::new(
-            match skips_triggers {
-                true => Arc::new(WithoutTriggers(self.execute.clone())),
-                false => self.execute.clone(),
-            },
+            execute,
             self.transactions.clone(),
             Some(self.authenticator.operators().clone()),
             admitted.access.clone(),
@@ -280,7 +296,7 @@ impl Data for DataService {
         let admitted = self.authenticator.admit(&request, CALL).await?;
         // Apps write through this stream with the Rust SDK.
         let triggers = Choice::of(request.metadata(), Choice::Run).map_err(|failure| status_of(failure, ""))?;
-        let way = Way { is_single: false, triggers };
+        let way = Way { is_single: false, triggers, expected: None };
         let frames = request
             .into_inner()
             .take_while(|frame| std::future::ready(frame.is_ok()))
@@ -297,7 +313,8 @@ impl Data for DataService {
     async fn execute(&self, request: Request<proto::Request>) -> Result<Response<proto::Response>, Status> {
         let admitted = self.authenticator.admit(&request, EXECUTE).await?;
         let triggers = Choice::of(request.metadata(), Choice::Ask).map_err(|failure| status_of(failure, ""))?;
-        let way = Way { is_single: true, triggers };
+        let expected = revisions::expected(request.metadata()).map_err(|failure| status_of(failure, ""))?;
+        let way = Way { is_single: true, triggers, expected };
         Ok(Response::new(self.clone().answer(admitted, request.into_inner(), way).await))
     }
 

@@ -15,26 +15,28 @@ use yunbase_protocol::status::REQUEST_ID;
 
 const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
-/// Things with names: where they are stored, the methods that read them, and those that create or replace one.
+/// Things with names: where they are stored, the methods that read them, and those that create, replace or remove one.
 #[rustfmt::skip]
 const NAMED: &[(Subject, &[&str], &[&str])] = &[
-    (Custom, &["Alerts/ListAlertReceivers"], &["Alerts/SetAlertReceiver"]),
-    (Custom, &[], &["Cluster/CreateEnvironment"]),
-    (Record("backup_schedule", "backup_schedule"), &["Backups/GetBackupSchedule"], &["Backups/SetBackupSchedule"]),
+    (Custom, &["Alerts/ListAlertReceivers"], &["Alerts/SetAlertReceiver", "Alerts/RemoveAlertReceiver"]),
+    (Custom, &["Cluster/ListEnvironments"], &["Cluster/CreateEnvironment", "Deletions/DeleteEnvironment"]),
+    (Custom, &["Deletions/ListDeletedEnvironments"], &["Deletions/PurgeEnvironment"]),
+    (Record("backup_schedule", "backup_schedule"), &["Backups/GetBackupSchedule"], &["Backups/SetBackupSchedule", "Backups/RemoveBackupSchedule"]),
     (Record("backup_schedule", "drills"), &["Restores/ListDrills"], &["Restores/SetDrillInterval"]),
     (Record("backup_schedule", "transfer"), &["Restores/GetTransferSettings"], &["Restores/SetTransferSettings"]),
-    (Records("forms"), &["Forms/ListForms"], &["Forms/SetForm"]),
-    (Records("operators"), &["Operators/ListOperators"], &["Operators/SetOperatorRoles", "Operators/SetOperatorPassword"]),
+    (Records("forms"), &["Forms/ListForms"], &["Forms/SetForm", "Forms/RemoveForm"]),
+    (Records("operators"), &["Operators/ListOperators"], &["Operators/SetOperatorRoles", "Operators/SetOperatorPassword", "Operators/RemoveOperator"]),
     (Records("operator_wechat_settings"), &["WechatSignIn/GetWechatSignIn"], &["WechatSignIn/SetWechatSignIn"]),
     (Records("policies"), &["Policies/GetPolicy"], &["Policies/UpdatePolicy"]),
-    (Records("_sys.ai_providers"), &["Upstreams/ListAiProviders"], &["Upstreams/SetAiProvider"]),
-    (Records("_sys.code_senders"), &["CodeSenders/ListCodeSenders"], &["CodeSenders/SetCodeSender"]),
-    (Records("_sys.functions"), &["Functions/Describe"], &["Functions/DeploySource", "Functions/Configure", "Functions/Rollback"]),
-    (Records("_sys.pay_merchants"), &["Wechat/ListPayMerchants"], &["Wechat/SetPayMerchant"]),
+    (Records("_sys.ai_providers"), &["Upstreams/ListAiProviders"], &["Upstreams/SetAiProvider", "Upstreams/RemoveAiProvider"]),
+    (Records("_sys.code_senders"), &["CodeSenders/ListCodeSenders"], &["CodeSenders/SetCodeSender", "CodeSenders/RemoveCodeSender"]),
+    (Records("_sys.functions"), &["Functions/Describe"], &["Functions/DeploySource", "Functions/Configure", "Functions/Rollback", "Functions/Delete"]),
+    (Records("_sys.pay_merchants"), &["Wechat/ListPayMerchants"], &["Wechat/SetPayMerchant", "Wechat/RemovePayMerchant"]),
     (Records("_sys.providers"), &["Auth/ListWechat"], &["Auth/SetWechat"]),
-    (Records("_sys.services"), &["Upstreams/ListServices"], &["Upstreams/SetService"]),
-    (Records("_sys.wechat_methods"), &["Wechat/ListOpenApiMethods"], &["Wechat/SetOpenApiMethod"]),
-    (Records("_sys.wechat_push"), &["MessagePush/ListPushApps"], &["MessagePush/SetPushApp"]),
+    (Records("_sys.services"), &["Upstreams/ListServices"], &["Upstreams/SetService", "Upstreams/RemoveService"]),
+    (Record("_sys.site", "site"), &["Sites/Describe"], &["Sites/Deploy", "Sites/Rollback", "Sites/Delete"]),
+    (Records("_sys.wechat_methods"), &["Wechat/ListOpenApiMethods"], &["Wechat/SetOpenApiMethod", "Wechat/RemoveOpenApiMethod"]),
+    (Records("_sys.wechat_push"), &["MessagePush/ListPushApps"], &["MessagePush/SetPushApp", "MessagePush/RemovePushApp"]),
 ];
 
 /// Things whose ids the server chooses, and the methods that create one.
@@ -64,8 +66,7 @@ pub(crate) async fn enforce(request: Request, services: Next) -> Response {
     // A status among the headers is that of a failure.
     if is_read
         && !response.headers().contains_key("grpc-status")
-        && let Some(revision) = guard.revision()
-        && let Ok(tag) = HeaderValue::try_from(format!("\"{revision}\""))
+        && let Ok(tag) = HeaderValue::try_from(format!("\"{}\"", guard.revision()))
     {
         response.headers_mut().insert(header::ETAG, tag);
     }
@@ -74,6 +75,13 @@ pub(crate) async fn enforce(request: Request, services: Next) -> Response {
 
 /// The subject of a read, or the subject and the condition of a conditional write. A condition that the method would ignore is an error.
 fn terms(method: &str, headers: &HeaderMap) -> Result<Option<(Subject, Option<Condition>)>, String> {
+    // The database checks the revisions of collections itself.
+    if method == "Data/Execute"
+        && !headers.contains_key(header::IF_NONE_MATCH)
+        && !headers.contains_key(IDEMPOTENCY_KEY)
+    {
+        return Ok(None);
+    }
     let Some(condition) = condition_of(headers)? else {
         return Ok(NAMED.iter().find(|(_, reads, _)| reads.contains(&method)).map(|(subject, ..)| (*subject, None)));
     };

@@ -122,6 +122,13 @@ fn take(receivers: &mut Vec<Receiver>, name: &str) -> Result<Receiver, Status> {
     }
 }
 
+/// Checks the condition of the current request against the receiver with this name.
+fn check_condition(receivers: &[Receiver], name: &str, request_id: &str) -> Result<(), Status> {
+    let present = receivers.iter().find(|receiver| receiver.name == name).map(raw).transpose();
+    let checked = present.and_then(|present| precondition::check(name, present.as_ref()));
+    checked.map_err(|failure| status_of(failure, request_id))
+}
+
 #[tonic::async_trait]
 impl alerts_server::Alerts for Service {
     async fn set_alert_receiver(
@@ -134,9 +141,7 @@ impl alerts_server::Alerts for Service {
         let (webhook, language) = parse(request).map_err(Status::invalid_argument)?;
         let act = Act::new("alert.set", &request.name).with(webhook.format.as_str());
         let set = self.edit(&origin, &act, request.dry_run, |receivers| {
-            let present = receivers.iter().find(|receiver| receiver.name == request.name).map(raw).transpose();
-            let checked = present.and_then(|present| precondition::check(&request.name, present.as_ref()));
-            checked.map_err(|failure| status_of(failure, &origin.request_id))?;
+            check_condition(receivers, &request.name, &origin.request_id)?;
             let set_at_ms = match take(receivers, &request.name) {
                 // The same webhook must not get the firing alerts again.
                 Ok(old) if store.decrypt(&old).is_ok_and(|old| old == webhook) => old.set_at_ms,
@@ -180,7 +185,11 @@ impl alerts_server::Alerts for Service {
         let origin = self.authenticator.authorize_on_cluster(&request, method, Action::ClusterChange).await?;
         let RemoveAlertReceiverRequest { name, dry_run } = request.into_inner();
         let act = Act::new("alert.remove", &name);
-        self.edit(&origin, &act, dry_run, |receivers| take(receivers, &name)).await?;
+        self.edit(&origin, &act, dry_run, |receivers| {
+            check_condition(receivers, &name, &origin.request_id)?;
+            take(receivers, &name)
+        })
+        .await?;
         Ok(Response::new(RemoveAlertReceiverResponse {}))
     }
 

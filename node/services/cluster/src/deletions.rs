@@ -204,6 +204,8 @@ impl Deletions for DeletionService {
         let kept = self.store.kept_one::<EnvRecord>(ENVIRONMENTS, name).await;
         let missing = || Status::not_found(format!("environment `{name}` does not exist"));
         let kept = kept.map_err(failed(&origin))?.ok_or_else(missing)?;
+        crate::revisions::note_live(&self.map, |_| true);
+        crate::revisions::check(name, kept.record.created_at_ms).map_err(failed(&origin))?;
         let mut changes = Changes::default();
         changes.expect_id(ENVIRONMENTS, name, &kept);
         moves::exclude(&self.store, name, &mut changes).await?;
@@ -222,6 +224,7 @@ impl Deletions for DeletionService {
         let method = "Deletions/ListDeletedEnvironments";
         self.authenticator.authorize_on_cluster(&request, method, Action::EnvironmentChange).await?;
         self.authenticator.catch_up().await;
+        crate::revisions::note_deleted(&self.map);
         let lifecycle = self.map.lifecycle();
         let retained = lifecycle.deleted.values().filter(|one| one.state == Deletion::Retained);
         let environments = retained.map(described).collect();
@@ -252,6 +255,8 @@ impl Deletions for DeletionService {
         let origin = self.authenticator.authorize_on_cluster(&request, method, Action::EnvironmentChange).await?;
         let name = &request.get_ref().name;
         let kept = self.deleted(name, &[Deletion::Retained, Deletion::Purging], &origin).await?;
+        crate::revisions::note_deleted(&self.map);
+        crate::revisions::check(name, kept.record.deleted_at_ms).map_err(failed(&origin))?;
         let mut changes = Changes::default();
         changes.expect_id(DELETED, name, &kept);
         let purging = DeletedEnv { state: Deletion::Purging, ..kept.record };

@@ -5,6 +5,7 @@
 use yunbase_auth::keys;
 use yunbase_base::audit::record::Entry;
 use yunbase_base::call::{Failure, Retry};
+use yunbase_base::cluster::aliases::{ALIASES, AliasRecord, PINNED_ALIASES, PinnedAlias};
 use yunbase_base::cluster::layout::{MOVES, MoveRecord, MoveState};
 use yunbase_base::cluster::lifecycle::{DELETED, DeletedEnv, Deletion, OpenRestore, RESTORES};
 use yunbase_base::cluster::map::SharedMap;
@@ -50,6 +51,31 @@ pub async fn ensure_env(
     }
     let created = store.commit(changes).await?;
     Ok((created, group))
+}
+
+/// Refuses the name of a new environment if apps reach another one by it, because the new one would take them over.
+pub(crate) async fn check_no_alias(store: &ClusterStore, name: &str) -> Result<(), Failure> {
+    let holders = store.kept::<AliasRecord>(ALIASES, bson::doc! { "alias": name }).await?;
+    // An environment comes before the aliases of its name, also while it is deleted.
+    if holders.is_empty()
+        || store.kept_one::<EnvRecord>(ENVIRONMENTS, name).await?.is_some()
+        || store.kept_one::<DeletedEnv>(DELETED, name).await?.is_some_and(|kept| kept.record.state != Deletion::Purged)
+    {
+        return Ok(());
+    }
+    let pin = store.kept_one::<PinnedAlias>(PINNED_ALIASES, name).await?;
+    let reached = holders
+        .iter()
+        .map(|kept| &kept.record)
+        .filter(|holder| pin.as_ref().is_none_or(|pin| pin.record.env == holder.env))
+        .min_by_key(|holder| holder.added_at_ms);
+    let Some(AliasRecord { env, .. }) = reached else {
+        return Ok(());
+    };
+    let message = format!(
+        "`{name}` is an alias of environment `{env}`; choose another name, or first run `yunbase env alias remove {name} --env {env}`"
+    );
+    Err(Failure::new(ErrorCode::NameExists, message, Retry::Never))
 }
 
 /// Chooses the group for a new environment, and makes `changes` depend on its name being free.

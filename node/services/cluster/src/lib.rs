@@ -27,6 +27,7 @@ pub mod personal_data;
 pub mod placement_service;
 pub mod reconcile;
 pub mod removal;
+mod revisions;
 pub mod routes;
 pub mod service;
 pub mod standing;

@@ -185,18 +185,14 @@ impl Cluster for ClusterService {
         let method = "Cluster/CreateEnvironment";
         let origin = self.authenticator.authorize_on_cluster(&request, method, Action::EnvironmentChange).await?;
         let name = request.into_inner().name;
-        let name_is_in_use = || precondition::check(&name, Some(&bson::RawDocumentBuf::new())).map_err(status_of);
-        // A new environment would take the apps that reach another one by this alias.
-        if self.keys.resolve_alias(&name, None).is_some() {
-            name_is_in_use()?;
-        }
+        founding::check_no_alias(&self.store, &name).await.map_err(status_of)?;
         let entry = self.audit().entry(&origin, &Act::new("env.create", &name)).map_err(status_of)?;
         let (created, group) =
             founding::ensure_env(&self.store, &self.map, &name, Preset::default(), (self.now_ms)(), Some(entry))
                 .await
                 .map_err(status_of)?;
         if !created {
-            name_is_in_use()?;
+            precondition::check(&name, Some(&bson::RawDocumentBuf::new())).map_err(status_of)?;
         }
         if created && let Err(reason) = self.prepare_login(&name).await {
             // The first sign-in will do it.
@@ -210,6 +206,7 @@ impl Cluster for ClusterService {
         request: Request<ListEnvironmentsRequest>,
     ) -> Result<Response<ListEnvironmentsResponse>, Status> {
         let access = self.admit_to_see(&request, "ListEnvironments", Action::ClusterView).await?;
+        crate::revisions::note_live(&self.map, |name| sees(&access, name));
         let map = self.map.get();
         let environments = map
             .environments

@@ -81,7 +81,7 @@ impl Rpc {
                 return Err(not_found(format!("there is no {kind} `{name:.64}`")));
             }
             if !dry_run {
-                store.remove_all(scope, collection, doc! { "_id": name }).await?;
+                store.remove(scope, collection, &doc! { "_id": name }, false).await?;
             }
             Ok(proto::RemoveUpstreamResponse {})
         };

@@ -31,7 +31,7 @@ const NAMED = {
 /** The plan names this collection too. */
 const SIGNING_KEYS = '_sys.keys';
 /** Estimates, counters of one replica, and the progress of backups and drills. A restore creates each collection anew. */
-const VOLATILE = new Set(['sizeEstimate', 'indexSizeEstimate', 'usedCount', 'createdAt', 'states', 'drills', 'next', 'requested', 'pending']);
+const VOLATILE = new Set(['sizeEstimate', 'indexSizeEstimate', 'usedCount', 'createdAt', 'revision', 'states', 'drills', 'next', 'requested', 'pending']);
 
 /** Each method of the API that lists something, and whether it takes an environment. */
 const LISTS = ['client/proto', 'node/common/server-proto'].flatMap((folder) => {
@@ -96,7 +96,8 @@ class Owner {
       },
       async () => {
         if (!other || this.live.includes(other)) return;
-        await this.site.cli('env', 'create', other);
+        const { status, stderr } = await this.site.attempt(['env', 'create', other]);
+        if (status !== 0) return assert.match(stderr, /is an alias of/);
         await this.furnish(other);
         this.live.push(other);
       },

@@ -90,15 +90,23 @@ impl AliasArgs {
 }
 
 impl Management {
-    /// Warns if a new environment `name` takes its name from the aliases of others. A failure to find out is ignored.
-    pub(crate) async fn warn_if_alias(&mut self, name: &str) {
+    /// The environments that have the alias `name`. A failure to find out is ignored.
+    pub(super) async fn holders_of_alias(&mut self, name: &str) -> Vec<String> {
+        let mut holders = Vec::new();
         for env in environments(self).await.unwrap_or_default().into_iter().map(|env| env.name) {
-            let aliases = self.aliases(&env).await.unwrap_or_default();
-            if aliases.iter().any(|alias| alias == name) {
-                print_warning(format_args!(
-                    "`{name}` is an alias of environment `{env}`, but new sign-ins to `{name}` reach the new environment; to keep them at `{env}`, use another name"
-                ));
+            if self.aliases(&env).await.unwrap_or_default().iter().any(|alias| alias == name) {
+                holders.push(env);
             }
+        }
+        holders
+    }
+
+    /// Warns if a restored environment `name` takes its name from the aliases of others.
+    pub(crate) async fn warn_if_alias(&mut self, name: &str) {
+        for env in self.holders_of_alias(name).await {
+            print_warning(format_args!(
+                "`{name}` is an alias of environment `{env}`, but new sign-ins to `{name}` reach the new environment; to keep them at `{env}`, use another name"
+            ));
         }
     }
 

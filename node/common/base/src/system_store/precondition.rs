@@ -22,8 +22,10 @@ use crate::error_code::ErrorCode;
 const NAME_CHARS: usize = 4;
 /// The characters of a revision that stand for the content of one record.
 const CONTENT_CHARS: usize = 6;
-/// The most records in a revision. With more, the response headers would exceed the 4 KiB that nginx accepts by default.
+/// The most records that a revision lists. With more, the response headers would exceed the 4 KiB that nginx accepts by default.
 const RECORDS_MAX: usize = 300;
+/// The most records that are read to check the digest of a longer list. No method lists more.
+const DIGESTED_MAX: usize = 10_000;
 
 tokio::task_local! {
     static GUARD: Arc<Guard>;
@@ -50,30 +52,60 @@ impl Subject {
     }
 }
 
-/// The records that one request has read, as a short hash of each one's name and of its content.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Revision(Vec<String>);
+/// The records that one request has read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Revision {
+    /// A short hash of each one's name and of its content.
+    Entries(Vec<String>),
+    /// A list that is too long for that. It must be unchanged as a whole.
+    Digest {
+        /// How many records it has, which are the first of their collection.
+        count: usize,
+        /// The hash of their entries.
+        digest: String,
+    },
+}
 
 impl Revision {
     /// Reads the text of [`Guard::revision`].
     pub fn parse(text: &str) -> Option<Self> {
+        if let Some((count, digest)) = text.split_once('.') {
+            let count = count.parse::<usize>().ok().filter(|count| (1..=DIGESTED_MAX).contains(count))?;
+            return Some(Self::Digest { count, digest: digest.to_owned() });
+        }
         let chars = NAME_CHARS + CONTENT_CHARS;
         let is_valid = text.len().is_multiple_of(chars)
             && text.len() <= chars * RECORDS_MAX
             && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'));
-        is_valid.then(|| Self((0..text.len()).step_by(chars).map(|at| text[at..at + chars].to_owned()).collect()))
+        let entries = (0..text.len()).step_by(chars).map(|at| text[at..at + chars].to_owned());
+        is_valid.then(|| Self::Entries(entries.collect()))
+    }
+
+    /// Replaces a digest with the entries that it stands for, if `entries` are those.
+    fn expand(&mut self, entries: &BTreeMap<String, String>) {
+        if matches!(self, Self::Digest { digest, .. } if *digest == digest_of(entries)) {
+            *self = Self::Entries(entries.values().cloned().collect());
+        }
     }
 
     /// Whether the record is as it was read. One that does not exist must not have existed then.
     fn matches(&self, name: &str, present: Option<&Fingerprint>) -> bool {
+        let Self::Entries(entries) = self else {
+            return false;
+        };
         match present {
-            Some(content) => self.0.contains(&entry(name, content)),
+            Some(content) => entries.contains(&entry(name, content)),
             None => {
                 let name = name_hash(name);
-                !self.0.iter().any(|entry| entry.starts_with(&name))
+                !entries.iter().any(|entry| entry.starts_with(&name))
             }
         }
     }
+}
+
+fn digest_of(entries: &BTreeMap<String, String>) -> String {
+    let joined: String = entries.values().map(String::as_str).collect();
+    URL_SAFE_NO_PAD.encode(&blake3::hash(joined.as_bytes()).as_bytes()[..12])
 }
 
 fn name_hash(name: &str) -> String {
@@ -121,10 +153,13 @@ impl Guard {
         GUARD.scope(Arc::clone(self), request).await
     }
 
-    /// The revision of what the request has read, unless there were too many records.
-    pub fn revision(&self) -> Option<String> {
+    /// The revision of what the request has read.
+    pub fn revision(&self) -> String {
         let state = self.state.lock();
-        (state.read.len() <= RECORDS_MAX).then(|| state.read.values().map(String::as_str).collect())
+        match state.read.len() {
+            0..=RECORDS_MAX => state.read.values().map(String::as_str).collect(),
+            count => format!("{count}.{}", digest_of(&state.read)),
+        }
     }
 
     /// Why the write was refused, if the condition was false.
@@ -138,7 +173,11 @@ impl Guard {
     }
 
     fn check(&self, name: &str, present: Option<&Fingerprint>) -> Result<(), Failure> {
-        let mut state = self.state.lock();
+        let mut locked = self.state.lock();
+        let state = &mut *locked;
+        if let Some(Condition::Unchanged(revision)) = &mut state.condition {
+            revision.expand(&state.read);
+        }
         let (code, message) = match &state.condition {
             Some(Condition::Absent) if present.is_some() => {
                 (ErrorCode::NameExists, format!("the name `{name}` is in use; choose another, or change what has it"))
@@ -164,7 +203,7 @@ pub fn note(name: &str, content: &RawDocumentBuf) {
 }
 
 /// Checks the current request's condition against a thing of a [`Subject::Custom`], which is `None` if it does not exist. The caller's
-/// commit must depend on what it has passed.
+/// commit must depend on what it has passed. If there can be very many such things, it must first [`note`] all of them.
 pub fn check(name: &str, content: Option<&RawDocumentBuf>) -> Result<(), Failure> {
     let present = content.map(|content| fingerprint(content));
     GUARD.try_with(|guard| guard.check(name, present.as_ref())).unwrap_or(Ok(()))
@@ -232,6 +271,7 @@ impl Guarded {
                 present
             }
         };
+        self.read_list(store, scope).await?;
         self.guard.check(&self.id, present.as_ref())?;
         match store.send(scope, Op::Commit(Box::new(transaction)), ReadLevel::Linearizable).await {
             Ok(committed) => {
@@ -248,6 +288,24 @@ impl Guarded {
                 Err(failure)
             }
             Err(failure) => Err(failure),
+        }
+    }
+
+    /// If the revision is the digest of a long list, reads that list again, so that the guard can compare it.
+    async fn read_list(&self, store: &SystemStore, scope: &Scope) -> Result<(), Failure> {
+        let condition = self.guard.state.lock().condition.clone();
+        let Some(Condition::Unchanged(Revision::Digest { count, .. })) = condition else {
+            return Ok(());
+        };
+        let (mut left, mut after) = (count, Vec::new());
+        loop {
+            let find = FindOp { limit: Some(left as u64), after, ..FindOp::default() };
+            let (documents, next) = store.find(scope, &self.collection, find, ReadLevel::Linearizable).await?;
+            left = left.saturating_sub(documents.len());
+            if next.is_empty() || left == 0 {
+                return Ok(());
+            }
+            after = next;
         }
     }
 
@@ -287,7 +345,7 @@ impl Guarded {
 mod tests {
     use super::*;
 
-    fn revision_of(records: &[(&str, &RawDocumentBuf)]) -> Option<String> {
+    fn revision_of(records: &[(&str, &RawDocumentBuf)]) -> String {
         let guard = Guard::new(Subject::Custom, None);
         for (name, content) in records {
             guard.note(name, content);
@@ -298,7 +356,7 @@ mod tests {
     #[test]
     fn a_revision_matches_each_record_only_as_it_was_read() {
         let (old, new) = (rawdoc! { "n": 1 }, rawdoc! { "n": 2 });
-        let revision = Revision::parse(&revision_of(&[("a", &old), ("b", &new), ("a", &new)]).unwrap()).unwrap();
+        let revision = Revision::parse(&revision_of(&[("a", &old), ("b", &new), ("a", &new)])).unwrap();
         let (old, new) = (fingerprint(&old), fingerprint(&new));
         assert!(revision.matches("a", Some(&old)));
         assert!(!revision.matches("a", Some(&new)), "changed");
@@ -308,13 +366,29 @@ mod tests {
     }
 
     #[test]
+    fn a_long_list_must_be_unchanged_as_a_whole() {
+        let (old, new) = (rawdoc! { "n": 1 }, rawdoc! { "n": 2 });
+        let names: Vec<_> = (0..=RECORDS_MAX).map(|n| n.to_string()).collect();
+        let records: Vec<_> = names.iter().map(|name| (name.as_str(), &old)).collect();
+        let revision = Revision::parse(&revision_of(&records)).unwrap();
+        for (first, written, is_applied) in [(&old, &old, true), (&old, &new, false), (&new, &old, false)] {
+            let guard = Guard::new(Subject::Custom, Some(Condition::Unchanged(revision.clone())));
+            guard.note("0", first);
+            for (name, content) in &records {
+                guard.note(name, content);
+            }
+            assert_eq!(guard.check("7", Some(&fingerprint(written))).is_ok(), is_applied);
+        }
+    }
+
+    #[test]
     fn revisions_are_bounded_and_well_formed() {
         let (content, names) = (rawdoc! {}, (0..=RECORDS_MAX).map(|n| n.to_string()).collect::<Vec<_>>());
         let records: Vec<_> = names.iter().map(|name| (name.as_str(), &content)).collect();
-        assert_eq!(revision_of(&records), None);
-        assert!(Revision::parse(&revision_of(&records[1..]).unwrap()).is_some());
-        assert_eq!(Revision::parse(""), Some(Revision::default()));
-        for text in ["short", "has a space", "名称名a"] {
+        assert!(matches!(Revision::parse(&revision_of(&records)), Some(Revision::Digest { count: 301, .. })));
+        assert!(matches!(Revision::parse(&revision_of(&records[1..])), Some(Revision::Entries(_))));
+        assert_eq!(Revision::parse(""), Some(Revision::Entries(Vec::new())));
+        for text in ["short", "has a space", "名称名a", "0.a", "10001.a"] {
             assert_eq!(Revision::parse(text), None, "{text}");
         }
     }

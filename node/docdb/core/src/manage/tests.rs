@@ -238,3 +238,42 @@ fn restored_documents_stay_out_of_the_change_log() {
     assert_eq!(inserts.map(|one| one.env).collect::<Vec<_>>(), [ENV]);
     assert_eq!(group.database.stats().unwrap().documents, 21);
 }
+
+#[test]
+fn a_change_that_names_a_revision_needs_the_collection_as_it_was_read() {
+    let mut group = Group::at_level(LEVEL);
+    let collection = || "c".to_owned();
+    let revision = |group: &Group| crate::revision::of(&group.described(ENV)[0]);
+    let write = |group: &mut Group, revision: u64, op: Op| {
+        group.write(ENV, Op::IfUnchanged { revision, op: Box::new(op) }).map_err(|error| error.code)
+    };
+    let refused = Err(ErrorCode::RevisionChanged);
+    group.fill(ENV, "c", 1);
+
+    let rules = |mode: &str| Op::SetAccess { collection: collection(), access: rawdoc! { "mode": mode } };
+    let unset = group.database.access(ENV, "c").unwrap().version;
+    assert_eq!(write(&mut group, unset, rules("ADMINONLY")), Ok(()));
+    for stale in [0, unset] {
+        assert_eq!(write(&mut group, stale, rules("READONLY")), refused);
+    }
+
+    let validator = |field: &str| Op::SetValidator {
+        collection: collection(),
+        schema: rawdoc! { "required": [field] },
+        level: ValidationLevel::Warn,
+    };
+    let read = revision(&group);
+    assert_eq!(write(&mut group, read, validator("a")), Ok(()));
+    assert_eq!(write(&mut group, read, validator("b")), refused);
+    assert_eq!(group.definitions().len(), 2, "backups follow conditional changes too");
+
+    group.drop("c");
+    group.fill(ENV, "c", 1);
+    let read = revision(&group);
+    group.drop("c");
+    group.now_ms += 1;
+    group.fill(ENV, "c", 2);
+    assert_eq!(write(&mut group, read, Op::DropCollection { collection: collection() }), refused);
+    assert_eq!(write(&mut group, read, Op::RenameCollection { collection: collection(), to: "d".into() }), refused);
+    assert_eq!(group.listed(ENV), ["c:2"]);
+}

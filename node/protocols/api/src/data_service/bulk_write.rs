@@ -40,7 +40,7 @@ impl DataService {
         items: Vec<proto::BulkItem>,
         request_id: &str,
     ) -> Result<Vec<proto::response::Result>, Failure> {
-        let gate = self.gate(&context.admitted, false);
+        let gate = self.gate(&context.admitted, self.execute.clone());
         gate.permit(Action::DataWrite, &context.env, request_id).await?;
         let count = items.len();
         if count > ITEMS_MAX {

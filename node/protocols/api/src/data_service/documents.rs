@@ -112,7 +112,7 @@ impl DataService {
         }
         let mut id = step.transaction;
         if id.is_empty() {
-            id = self.gate(&context.admitted, false).begin(&context.env, &context.admitted.caller)?;
+            id = self.gate(&context.admitted, self.execute.clone()).begin(&context.env, &context.admitted.caller)?;
             begun.clone_from(&id);
         }
         match self.transact(context, id, Step::Run(op), None, request_id).await? {
@@ -138,7 +138,7 @@ impl DataService {
         let needs_majority = !matches!(step, Step::Abort);
         let (caller, env) = (context.admitted.caller.clone(), context.env.clone());
         let call = TransactionCall { id, step, caller, env, session, deadline: context.deadline, request_id };
-        let gate = self.gate(&context.admitted, false);
+        let gate = self.gate(&context.admitted, self.execute.clone());
         let step = || gate.step(call);
         match &context.contact {
             Some(contact) if needs_majority => contact.unless_lost(Retry::SameSequence, step).await,
@@ -162,7 +162,7 @@ impl Documents for DataService {
     ) -> Result<Response<Self::CallStream>, Status> {
         let admitted = self.authenticator.admit(&request, CALL).await?;
         let triggers = Choice::of(request.metadata(), Choice::Run).map_err(|failure| status_of(failure, ""))?;
-        let way = Way { is_single: false, triggers };
+        let way = Way { is_single: false, triggers, expected: None };
         let frames = request
             .into_inner()
             .take_while(|frame| std::future::ready(frame.is_ok()))
@@ -179,7 +179,7 @@ impl Documents for DataService {
     async fn execute(&self, request: Request<DocumentsRequest>) -> Result<Response<DocumentsResponse>, Status> {
         let admitted = self.authenticator.admit(&request, EXECUTE).await?;
         let triggers = Choice::of(request.metadata(), Choice::Ask).map_err(|failure| status_of(failure, ""))?;
-        let way = Way { is_single: true, triggers };
+        let way = Way { is_single: true, triggers, expected: None };
         Ok(Response::new(self.clone().respond(admitted, request.into_inner(), way).await))
     }
 }

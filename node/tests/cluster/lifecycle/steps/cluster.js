@@ -14,10 +14,11 @@ const KINDS = {
     async run(system, { env }, model) {
       const created = system.rpc('Cluster/CreateEnvironment', { name: env });
       if (model.disk.deleted[env]) return assert.rejects(created, /deleted environment/);
+      if (model.resolve(env)) return assert.rejects(created, /is an alias of/);
       await created;
       return system.rpc('Policies/UpdatePolicy', { env, preset: 'open' });
     },
-    apply: (model, { id, env }) => model.disk.deleted[env] || model.create(env, id),
+    apply: (model, { id, env }) => model.resolve(env) || model.create(env, id),
   },
   deleteEnv: {
     weight: 2,

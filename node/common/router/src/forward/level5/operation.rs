@@ -42,7 +42,9 @@ pub(super) fn wire_op(op: &Op) -> Result<Cow<'_, Op>, String> {
             };
             Op::Insert { collection: COMMANDS.to_owned(), documents: vec![document] }
         }
-        Op::Rehearse(_) | Op::WithoutTriggers(_) => return Err("the operation needs feature level 6".to_owned()),
+        Op::Rehearse(_) | Op::WithoutTriggers(_) | Op::IfUnchanged { .. } => {
+            return Err("the operation needs feature level 6".to_owned());
+        }
         op => return Ok(Cow::Borrowed(op)),
     }))
 }
