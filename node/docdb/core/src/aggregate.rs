@@ -1,6 +1,6 @@
 //! The aggregation pipeline: typed stages through which documents flow one by one, over one consistent view.
 //!
-//! `parse` makes stages of a client's pipeline and `optimize` moves filters and limits forward where that
+//! `parse` makes stages of a client's pipeline and `optimize` moves filters, sorts and limits forward where that
 //! plainly changes nothing. `engine` lets the planner choose how the leading filter and sort are carried
 //! out and pushes each document through a chain of operators (`chain`); those that must see all of their
 //! input first hold it within the query's memory and spill what is beyond (`resources`, `runs`, `sorter`).
@@ -22,6 +22,7 @@ mod parse;
 mod redact;
 mod resources;
 mod runs;
+mod seek;
 mod shape;
 mod sorter;
 mod source;
@@ -47,6 +48,7 @@ use crate::expr::Bindings;
 use crate::filter::Filter;
 use crate::guard::Joined;
 use crate::op::OpReply;
+use crate::planner;
 use crate::query::{Budget, Query, exceeded, parse_filter};
 use crate::read::Snapshot;
 use crate::reader::Emit;
@@ -121,11 +123,16 @@ pub(crate) fn explain(snapshot: &Snapshot<'_>, request: &Request<'_>) -> Result<
 /// Returns the plan if `explains`, and an empty document otherwise.
 fn run(snapshot: &Snapshot<'_>, request: &Request<'_>, sink: &mut dyn Sink, explains: bool) -> Result<Document> {
     let (mut stages, needs_score) = parsed(request.pipeline, snapshot.now_ms)?;
-    if snapshot.budget.optimize {
-        optimize::optimize(&mut stages);
-    }
     let collection = snapshot.catalog.require(request.env, request.collection)?;
     let visible = parse_filter(request.visible, snapshot.now_ms)?;
+    if snapshot.budget.optimize {
+        optimize::optimize_with(&mut stages, &|filter, sort| {
+            Query::by_filter(visible.clone().and(filter)).is_ok_and(|mut query| {
+                query.set_sort(sort);
+                planner::has_order(snapshot, collection, &query)
+            })
+        });
+    }
     let engine = Engine::new(snapshot, request, explains)?;
     engine.run_outermost(collection, (&stages, needs_score), visible, sink)
 }

@@ -202,6 +202,12 @@ impl Expression {
         self.root.collect_equalities(&mut found);
         found
     }
+
+    /// The same, if the value is true whenever all of them hold.
+    pub(crate) fn only_equalities(&self) -> Option<Vec<(String, RawBsonRef<'_>)>> {
+        let mut found = Vec::new();
+        self.root.collect_equalities(&mut found).then_some(found)
+    }
 }
 
 impl Node {
@@ -243,18 +249,24 @@ impl Node {
         }
     }
 
-    fn collect_equalities<'a>(&'a self, found: &mut Vec<(String, RawBsonRef<'a>)>) {
+    /// Returns whether the node consists of nothing else.
+    fn collect_equalities<'a>(&'a self, found: &mut Vec<(String, RawBsonRef<'a>)>) -> bool {
         match self {
             Self::Junction(true, nodes) => {
-                nodes.iter().for_each(|node| node.collect_equalities(found));
+                let mut is_all = true;
+                for node in nodes {
+                    is_all &= node.collect_equalities(found);
+                }
+                is_all
             }
             Self::Call(function, operands) if function.name == "$eq" => match operands.as_slice() {
                 [Self::Field(path), Self::Constant(Some(value))] | [Self::Constant(Some(value)), Self::Field(path)] => {
                     found.push((path.join("."), value.as_raw_bson_ref()));
+                    true
                 }
-                _ => {}
+                _ => false,
             },
-            _ => {}
+            _ => false,
         }
     }
 }

@@ -147,6 +147,16 @@ pub enum Direction {
     Backward,
 }
 
+impl Direction {
+    /// The other way.
+    pub(crate) fn reversed(self) -> Self {
+        match self {
+            Self::Forward => Self::Backward,
+            Self::Backward => Self::Forward,
+        }
+    }
+}
+
 /// A position inside a range. Starts before the first entry.
 pub trait Cursor {
     /// Moves to the next entry; false at the end. After false it stays at the end.

@@ -6,6 +6,9 @@
 
 mod automatic;
 mod bounds;
+#[cfg(test)]
+mod equivalence_test;
+pub(crate) mod groups;
 mod race;
 mod special;
 #[cfg(test)]
@@ -13,7 +16,6 @@ mod tests;
 
 pub(crate) use bounds::ranges;
 pub(crate) use race::{FETCH_COST, SCAN_COST};
-pub(crate) use special::distinct;
 
 use crate::catalog::{Collection, Index};
 use crate::error::{Error, Result};
@@ -71,6 +73,15 @@ impl Access {
     }
 }
 
+/// The order of documents with equal sort keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Ties {
+    ById,
+    ByIdDescending,
+    /// By further fields of an index.
+    ByOtherFields,
+}
+
 /// How a query is executed.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Plan {
@@ -84,8 +95,11 @@ pub(crate) struct Plan {
     pub(crate) exact: bool,
     /// The query reads only fields that the index holds.
     pub(crate) covered: bool,
-    /// Documents with equal sort keys may come in another order than that of their `_id`s.
-    reorders_ties: bool,
+    /// A document may have several entries in the ranges.
+    pub(crate) repeats: bool,
+    /// An index is read backward, but the entries of each key forward.
+    pub(crate) turns_ties: bool,
+    ties: Ties,
     /// The `_id`s of possible matches that an automatic index holds outside its order.
     pub(crate) irregular: Vec<Vec<u8>>,
     /// Entries that planning has counted or tried. A lower bound for a plan that lost.
@@ -103,7 +117,9 @@ impl Plan {
             gathers: false,
             exact: false,
             covered: false,
-            reorders_ties: false,
+            repeats: false,
+            turns_ties: false,
+            ties: Ties::ById,
             irregular: Vec::new(),
             examined: 0,
             cost: 0,
@@ -120,9 +136,9 @@ impl Plan {
         self.ordered && !self.gathers
     }
 
-    /// No plan reads less than one that reads only matches, in the requested order.
+    /// No plan reads less than one that reads only matches, each once, in the requested order.
     fn is_ideal(&self) -> bool {
-        self.exact && self.streams() && self.irregular.is_empty()
+        self.exact && self.streams() && !self.repeats && self.irregular.is_empty()
     }
 }
 
@@ -130,6 +146,12 @@ impl Plan {
 pub(crate) fn choose<'a>(snapshot: &Snapshot<'a>, collection: &'a Collection, query: &Query) -> Result<Scan<'a>> {
     let declared = candidates(snapshot, collection, query)?;
     automatic::choose(snapshot, collection, query, declared)
+}
+
+/// Whether a query is certain to get its order without a sort.
+pub(crate) fn has_order(snapshot: &Snapshot<'_>, collection: &Collection, query: &Query) -> bool {
+    query.filter.near().is_none()
+        && candidates(snapshot, collection, query).is_ok_and(|plans| plans.iter().all(Plan::streams))
 }
 
 fn best<'a>(

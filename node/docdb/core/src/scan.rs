@@ -2,12 +2,15 @@
 //! planner try several and keep the work of the best.
 
 pub(crate) mod cursor;
+mod gathering;
 mod irregular;
 mod prefetch;
+mod seen;
 mod source;
+mod ties;
 
 use std::borrow::Cow;
-use std::collections::{HashSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::atomic::Ordering;
 
 use bson::RawDocument;
@@ -23,8 +26,11 @@ use crate::query::{Budget, Examined, Query, exceeded, scan_exceeded};
 use crate::read::Snapshot;
 use crate::text;
 use crate::value::malformed;
+pub(crate) use gathering::Gathering;
 use prefetch::Prefetching;
+use seen::SeenIds;
 use source::Source;
+pub(crate) use source::is_preserved_by_key;
 
 /// The memory that holding an `_id` takes beyond its bytes.
 pub(crate) const GATHERED_ID_OVERHEAD_BYTES: usize = 32;
@@ -74,8 +80,8 @@ pub(crate) struct Scan<'a> {
     source: Option<Prefetching<'a>>,
     /// Matches that are still to be skipped. Only an ordered scan applies the query's `skip`.
     to_skip: u64,
-    /// The `_id`s that a multikey index has yielded, and their memory.
-    seen: (HashSet<Vec<u8>>, usize),
+    /// The `_id`s that a plan which repeats documents has yielded.
+    seen: SeenIds,
     /// Matches that were read ahead, and their memory.
     ahead: (VecDeque<Match>, usize),
 }
@@ -94,9 +100,15 @@ impl<'a> Scan<'a> {
             rejected: Vec::new(),
             planning: Effort::default(),
             source: None,
-            seen: Default::default(),
+            seen: SeenIds::default(),
             ahead: Default::default(),
         }
+    }
+
+    /// Makes the scan read these documents, in this order, which planning has found by reading `keys` keys.
+    pub(crate) fn start_with(&mut self, ids: Vec<Vec<u8>>, keys: u64) {
+        self.source = Some(Prefetching::new(Source::Ids(ids.into_iter(), Vec::new())));
+        self.effort.keys_examined += keys;
     }
 
     /// Calls `visit` for each match, in the plan's order, until it returns false. Call this or `count` once.
@@ -235,9 +247,9 @@ impl<'a> Scan<'a> {
         visit: &mut Visit<'_>,
     ) -> Result<bool> {
         match &source.source {
-            Source::Entries(index, _) => {
+            Source::Entries(..) => {
                 self.count_key()?;
-                if index.is_multikey() && !self.is_new(source.id()?)? {
+                if self.plan.repeats && !self.is_new(source.id()?)? {
                     return Ok(true);
                 }
             }
@@ -287,19 +299,15 @@ impl<'a> Scan<'a> {
 
     /// A document with several entries is examined at the first of them.
     fn is_new(&mut self, id: &[u8]) -> Result<bool> {
-        let (seen, bytes) = &mut self.seen;
-        if seen.contains(id) {
-            return Ok(false);
-        }
-        *bytes += id.len() + GATHERED_ID_OVERHEAD_BYTES;
-        if *bytes > self.budget.memory_bytes_max {
+        let is_new = self.seen.insert(id);
+        if self.seen.bytes() > self.budget.memory_bytes_max {
             let limit = format!(
                 "the limit of {} bytes of memory for reading an index on an array",
                 self.budget.memory_bytes_max
             );
             return Err(exceeded(&limit, "narrow the filter or set a limit"));
         }
-        Ok(seen.insert(id.to_vec()))
+        Ok(is_new)
     }
 
     pub(crate) fn count_key(&mut self) -> Result<()> {

@@ -28,6 +28,8 @@ pub struct Sort {
     whole_arrays: bool,
     /// Strings are ordered by pinyin.
     is_collated: bool,
+    /// Equal keys must keep the order of their `_id`s, whatever the plan.
+    is_stable: bool,
 }
 
 /// One field of a sort, in order of significance.
@@ -65,14 +67,14 @@ impl Sort {
             }
             fields.push(SortField { path: Path::parse(path)?, descending });
         }
-        Ok(Self { fields, whole_arrays: false, is_collated: false })
+        Ok(Self { fields, ..Self::default() })
     }
 
     /// The order of an index.
     pub fn of_index(fields: &[IndexField]) -> Result<Self> {
         let fields =
             fields.iter().map(|field| Ok(SortField { path: Path::parse(&field.path)?, descending: field.descending }));
-        Ok(Self { fields: fields.collect::<Result<_>>()?, whole_arrays: false, is_collated: false })
+        Ok(Self { fields: fields.collect::<Result<_>>()?, ..Self::default() })
     }
 
     /// The order that `$push` gives to the elements of an array. It compares arrays in them as whole values.
@@ -87,6 +89,15 @@ impl Sort {
 
     pub(crate) fn is_collated(&self) -> bool {
         self.is_collated
+    }
+
+    /// The same sort, which an index may serve only with equal keys in `_id` order.
+    pub(crate) fn stable(self) -> Self {
+        Self { is_stable: true, ..self }
+    }
+
+    pub(crate) fn is_stable(&self) -> bool {
+        self.is_stable
     }
 
     /// The fields, most significant first.

@@ -55,7 +55,7 @@ fn indexes_serve_leading_stages() {
     let documents: Vec<_> = (0..500_i32).map(|n| doc! { "_id": n, "k": n % 10, "age": (n * 37) % 101 }).collect();
     db.collection("c", &documents);
     let pipelines = [
-        vec![doc! { "$match": { "k": 3 } }, doc! { "$group": { "_id": null, "n": { "$sum": 1 } } }],
+        vec![doc! { "$match": { "k": 3 } }, doc! { "$group": { "_id": null, "n": { "$sum": "$age" } } }],
         vec![doc! { "$match": { "k": { "$gte": 8 } } }, doc! { "$limit": 30 }],
         vec![
             doc! { "$sort": { "age": -1 } },
@@ -130,6 +130,12 @@ fn filters_and_limits_move_only_where_that_is_sound() {
         "$limit(5) $skip(3)",
     );
     check(&[doc! { "$unwind": "$b" }, doc! { "$limit": 7 }], "$unwind $limit(7)");
+    let (project, limit) = (doc! { "$project": { "a": 1 } }, |count: i32| doc! { "$limit": count });
+    check(&[project.clone(), sort.clone(), doc! { "$skip": 2 }, limit(3)], "$sort(5) $skip(2) $project");
+    // Whole documents might exceed the sort's limits.
+    check(&[project.clone(), sort.clone(), limit(20_000)], "$project $sort(20000)");
+    check(&[doc! { "$unwind": "$b" }, sort.clone(), limit(3)], "$unwind $sort(3)");
+    check(&[doc! { "$addFields": { "b": "$c" } }, project, sort, doc! { "$count": "n" }], "$addFields $count");
 }
 
 #[test]

@@ -2,13 +2,25 @@
 //!
 //! Filters move forward past stages that do not touch what they look at, so that fewer documents go
 //! through and the planner may use them; limits move forward past stages that turn one document into
-//! one; a sort that a limit follows keeps only the first documents. A document that a later filter
-//! removes may no longer cause an error in a stage that it used to pass, as in MongoDB.
+//! one; a sort that a limit follows keeps only the first documents, and moves forward too. A document that
+//! a later filter or limit removes may no longer cause an error in a stage that it used to pass, as in MongoDB.
 
 use super::stage::Stage;
 use crate::filter::Filter;
+use crate::sort::Sort;
 
+/// A sort that keeps more documents stays behind a projection, without which they might exceed its limits.
+const WHOLE_DOCUMENTS_MAX: u64 = 10_000;
+
+/// Whether the source of a pipeline delivers the matches of a filter in an order without sorting them.
+type HasOrder<'h> = dyn Fn(Filter, Sort) -> bool + 'h;
+
+/// Rearranges a pipeline whose source is not known.
 pub(super) fn optimize(stages: &mut Vec<Stage>) {
+    optimize_with(stages, &|_, _| false);
+}
+
+pub(super) fn optimize_with(stages: &mut Vec<Stage>, has_order: &HasOrder<'_>) {
     for stage in stages.iter_mut() {
         match stage {
             Stage::Facet(facets) => facets.iter_mut().for_each(|(_, inner)| optimize(inner)),
@@ -25,6 +37,9 @@ pub(super) fn optimize(stages: &mut Vec<Stage>) {
     move_limits(stages);
     merge_limits(stages);
     limit_sorts(stages);
+    move_sorts(stages, has_order);
+    move_limits(stages);
+    shorten_counts(stages);
 }
 
 /// Moves each condition as far forward as it goes, and merges filters that have come together.
@@ -112,5 +127,66 @@ fn limit_sorts(stages: &mut Vec<Stage>) {
             }
         }
         at += 1;
+    }
+}
+
+/// Moves each sort with a limit forward, so that an index may serve it and fewer documents pass the stages before it.
+fn move_sorts(stages: &mut Vec<Stage>, has_order: &HasOrder<'_>) {
+    for position in (1..stages.len()).rev() {
+        let Stage::Sort(sort, Some(limit)) = &stages[position] else {
+            continue;
+        };
+        // In its old place, the sort met equal keys in the order of the source.
+        let (sort, limit) = (sort.clone().stable(), *limit);
+        let at = place_of_sort(&sort, limit, &stages[..position], has_order);
+        if at == position {
+            continue;
+        }
+        let passed = &stages[at..position];
+        let own_limit = passed.iter().all(Stage::drops_nothing).then_some(limit);
+        if passed.iter().all(Stage::is_one_to_one) {
+            stages.remove(position);
+        } else {
+            stages[position] = Stage::Limit(limit);
+        }
+        stages.insert(at, Stage::Sort(sort, own_limit));
+    }
+}
+
+/// Before which stage a sort should stand.
+fn place_of_sort(sort: &Sort, limit: u64, stages: &[Stage], has_order: &HasOrder<'_>) -> usize {
+    let fields: Vec<&str> = sort.fields().iter().map(|field| &*field.path.parts()[0].name).collect();
+    let commutes = |stage: &Stage| !matches!(stage, Stage::Sort(..)) && stage.commutes_with(&fields, false);
+    let is_cheaper_before = |stage: &Stage| {
+        let may_shrink = matches!(stage, Stage::Shape(shape) if shape.removes_fields());
+        commutes(stage) && stage.drops_nothing() && (limit <= WHOLE_DOCUMENTS_MAX || !may_shrink)
+    };
+    let at = stages.iter().rposition(|stage| !is_cheaper_before(stage)).map_or(0, |at| at + 1);
+    let (filter, first) = match stages {
+        [Stage::Match(filter), ..] => (Some(filter), 1),
+        _ => (None, 0),
+    };
+    // A sort that the source does holds nothing. Before a stage that drops documents, it may fetch all of them one by
+    // one, which is worth it only if that can save joins.
+    let passed = &stages[first..];
+    let is_free = at > first
+        && passed.iter().all(commutes)
+        && (passed.iter().all(Stage::drops_nothing) || passed.iter().any(|stage| matches!(stage, Stage::Lookup(_))))
+        && has_order(filter.cloned().unwrap_or_else(Filter::everything), sort.clone());
+    if is_free { first } else { at }
+}
+
+/// Removes the stages before a count that change no number and evaluate no expression.
+fn shorten_counts(stages: &mut Vec<Stage>) {
+    for at in (1..stages.len()).rev() {
+        let is_idle = match &stages[at - 1] {
+            Stage::Shape(shape) => !shape.computes(),
+            Stage::Lookup(lookup) => lookup.pipeline.is_none(),
+            Stage::Sort(_, limit) => limit.is_none(),
+            _ => false,
+        };
+        if is_idle && stages[at].counted().is_some() {
+            stages.remove(at - 1);
+        }
     }
 }

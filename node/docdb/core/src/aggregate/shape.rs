@@ -113,6 +113,16 @@ impl Shape {
         }
     }
 
+    /// Whether it is meant to leave fields out.
+    pub(super) fn removes_fields(&self) -> bool {
+        self.kind != Kind::Add
+    }
+
+    /// Whether it evaluates an expression.
+    pub(super) fn computes(&self) -> bool {
+        self.root.computes
+    }
+
     fn apply(&self, document: &RawDocument, out: &mut Writer) -> Result<()> {
         self.level(document, &self.root, document, out)
     }

@@ -5,7 +5,8 @@
 
 use super::chain::Link;
 use super::geo_near::Measuring;
-use super::stage::{GeoNear, Group, GroupKey, Stage};
+use super::seek;
+use super::stage::{GeoNear, Stage};
 use super::stream::{Counting, Limiting};
 use crate::catalog::Collection;
 use crate::error::Result;
@@ -16,10 +17,7 @@ use crate::read::Snapshot;
 use crate::scan::Scan;
 use crate::state::load_tally;
 use crate::value::Path;
-use crate::{planner, sample, text};
-
-/// Below this size, a collection is grouped by a scan, which keeps the groups in the order of their first documents.
-const DISTINCT_DOCUMENTS_MIN: u64 = 1000;
+use crate::{sample, text};
 
 pub(super) enum Source<'p> {
     /// The matches of a query. The scan of a count has already run.
@@ -61,33 +59,31 @@ pub(super) fn plan<'p>(
     let documents = || Ok::<_, crate::Error>(load_tally(snapshot.view, collection.id)?.documents);
     let mut query = Query::by_filter(filter)?;
     query.needs_score = needs_score;
+    let optimizes = snapshot.budget.optimize;
+    if let [stage, tail @ ..] = rest
+        && (optimizes || matches!(stage, Stage::Count(_)))
+        && let Some(result) = stage.counted()
+    {
+        let (source, count) = count(snapshot, collection, query, documents()?, examined_before)?;
+        return Ok((source, vec![Link::new(stage.name(), Counting::with(result, count))], tail));
+    }
     match rest {
         [Stage::GeoNear(stage), tail @ ..] => {
             return near(snapshot, collection, stage, tail, query);
         }
-        [Stage::Count(field), tail @ ..] => {
-            let (source, count) = count(snapshot, collection, query, documents()?, examined_before)?;
-            let link = Link::new("$count", Counting::with(field, count));
-            return Ok((source, vec![link], tail));
-        }
-        [Stage::Sample(size), tail @ ..] if query.filter.is_empty() && snapshot.budget.optimize => {
+        [Stage::Sample(size), tail @ ..] if query.filter.is_empty() && optimizes => {
             let (size, documents) = (*size, documents()?);
             if sample::is_worthwhile(size, documents) {
                 return Ok((Source::Sample { size, documents }, Vec::new(), tail));
             }
         }
-        [Stage::Group(group), ..] if snapshot.budget.optimize => {
-            if let Some(path) = distinct_path(group)
-                && documents()? >= DISTINCT_DOCUMENTS_MIN
-            {
-                query.reads = Some(vec![path.clone()]);
-                if let Some(plan) = planner::distinct(collection, &path, &query) {
-                    let scan = Scan::new(snapshot, collection, plan, &query);
-                    return Ok((Source::Scan(scan.into(), query.into()), Vec::new(), rest));
-                }
+        [Stage::Group(_) | Stage::Unwind(_), ..] if optimizes => {
+            if let Some(scan) = seek::unsorted(snapshot, collection, &mut query, rest)? {
+                return Ok((Source::Scan(scan.into(), query.into()), Vec::new(), rest));
             }
         }
-        [Stage::Sort(sort, limit), tail @ ..] => {
+        // A stable sort of the matches of `$near` keeps equal keys in the order of distance.
+        [Stage::Sort(sort, limit), tail @ ..] if !sort.is_stable() || query.filter.near().is_none() => {
             query.set_sort(sort.clone());
             let tail = match tail {
                 [Stage::Skip(count), tail @ ..] => {
@@ -97,7 +93,13 @@ pub(super) fn plan<'p>(
                 _ => tail,
             };
             query.limit = limit.map(|limit| limit.saturating_sub(query.skip));
-            let scan = snapshot.plan(collection, &query)?;
+            let mut scan = snapshot.plan(collection, &query)?;
+            if let [Stage::Sort(_, None), Stage::Group(group), ..] = rest
+                && optimizes
+                && let Some(shorter) = seek::sorted(snapshot, &scan, &query, group)?
+            {
+                scan = shorter;
+            }
             let (links, rest) = match (scan.plan.ordered, query.limit) {
                 (true, Some(limit)) => (vec![Link::new("$limit", Limiting(limit))], tail),
                 (true, None) => (Vec::new(), tail),
@@ -106,6 +108,13 @@ pub(super) fn plan<'p>(
             return Ok((Source::Scan(scan.into(), query.into()), links, rest));
         }
         [Stage::Limit(limit), ..] => query.limit = Some(*limit),
+        [Stage::Skip(count), tail @ ..] if optimizes => {
+            query.skip = *count;
+            if let [Stage::Limit(limit), ..] = tail {
+                query.limit = Some(*limit);
+            }
+            rest = tail;
+        }
         _ => {}
     }
     let scan = snapshot.plan(collection, &query)?;
@@ -127,14 +136,6 @@ fn count<'p>(
     scan.examined_before = examined_before;
     let count = scan.count(&query)?;
     Ok((Source::Scan(scan.into(), query.into()), count))
-}
-
-/// The only field that a `$group` without accumulators reads.
-fn distinct_path(group: &Group) -> Option<String> {
-    match &group.key {
-        GroupKey::Value(key) if group.fields.is_empty() => key.field_path(),
-        _ => None,
-    }
 }
 
 /// A pipeline that begins with the nearest matches.

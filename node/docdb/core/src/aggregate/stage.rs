@@ -2,7 +2,7 @@
 
 use bson::{RawBson, RawDocumentBuf};
 
-use super::accumulator::Accumulation;
+use super::accumulator::{Accumulation, Accumulator};
 use super::granularity::Granularity;
 use super::shape::Shape;
 use super::unwind::Unwind;
@@ -119,7 +119,31 @@ pub(super) struct GraphLookup {
     pub(super) restrict: Filter,
 }
 
+/// The document that a stage makes of the number of its documents.
+pub(super) struct Counted<'p> {
+    pub(super) id: Option<RawBson>,
+    /// The fields that hold the number.
+    pub(super) fields: Vec<&'p str>,
+}
+
 impl Stage {
+    /// The result of a stage that only counts: `$count`, or a `$group` by a constant with nothing but `{$sum: 1}`.
+    pub(super) fn counted(&self) -> Option<Counted<'_>> {
+        let counts = |field: &Accumulation| {
+            matches!(field.operator, Accumulator::Sum) && matches!(field.argument.fold(), Ok(Some(RawBson::Int32(1))))
+        };
+        match self {
+            Self::Count(field) => Some(Counted { id: None, fields: vec![field.as_str()] }),
+            Self::Group(Group { key: GroupKey::Value(key), fields })
+                if !fields.is_empty() && fields.iter().all(counts) =>
+            {
+                let id = Some(key.fold().ok().flatten()?);
+                Some(Counted { id, fields: fields.iter().map(|field| &*field.name).collect() })
+            }
+            _ => None,
+        }
+    }
+
     /// As clients spell it.
     pub(super) fn name(&self) -> &'static str {
         match self {
@@ -147,6 +171,11 @@ impl Stage {
     /// Whether each document that goes in comes out as exactly one, in the same order.
     pub(super) fn is_one_to_one(&self) -> bool {
         matches!(self, Self::Shape(_) | Self::ReplaceRoot(_) | Self::Lookup(_) | Self::GraphLookup(_))
+    }
+
+    /// Whether each document that goes in comes out as at least one, in the same order.
+    pub(super) fn drops_nothing(&self) -> bool {
+        self.is_one_to_one() || matches!(self, Self::Unwind(unwind) if unwind.preserve)
     }
 
     /// Whether a filter on the top-level fields `fields` decides the same before and behind this stage, and

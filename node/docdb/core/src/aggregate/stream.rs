@@ -5,6 +5,7 @@ use bson::{RawBsonRef, RawDocument};
 use super::chain::{Chain, Flow, Operator};
 use super::resources::Resources;
 use super::sorter::Sorter;
+use super::stage::Counted;
 use crate::error::{Error, ErrorCode, Result};
 use crate::expr::Expression;
 use crate::filter::Filter;
@@ -66,18 +67,18 @@ impl Operator for Replacing<'_> {
 }
 
 pub(super) struct Counting<'p> {
-    field: &'p str,
+    result: Counted<'p>,
     count: u64,
 }
 
 impl<'p> Counting<'p> {
     pub(super) fn new(field: &'p str) -> Self {
-        Self { field, count: 0 }
+        Self::with(Counted { id: None, fields: vec![field] }, 0)
     }
 
     /// Documents that need not be pushed to be counted.
-    pub(super) fn with(field: &'p str, count: u64) -> Self {
-        Self { field, count }
+    pub(super) fn with(result: Counted<'p>, count: u64) -> Self {
+        Self { result, count }
     }
 }
 
@@ -94,7 +95,12 @@ impl Operator for Counting<'_> {
         let mut out = Writer::default();
         out.begin();
         let count = integer_result(self.count as i64, true);
-        out.value(self.field.as_bytes(), count.as_raw_bson_ref())?;
+        if let Some(id) = &self.result.id {
+            out.value(b"_id", id.as_raw_bson_ref())?;
+        }
+        for field in &self.result.fields {
+            out.value(field.as_bytes(), count.as_raw_bson_ref())?;
+        }
         next.push(out.finish()?).map(|_| ())
     }
 }

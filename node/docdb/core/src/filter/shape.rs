@@ -16,16 +16,41 @@ const DISJUNCTIONS_MAX: usize = 4;
 const SHARED_CONDITIONS_MAX: usize = 8;
 
 impl Filter {
-    /// Whether a document without arrays on the paths that `is_bounded` accepts matches exactly if its values there
-    /// lie within [`Filter::constraints`].
-    pub(crate) fn is_exact_on(&self, is_bounded: &dyn Fn(&str) -> bool) -> bool {
-        let inexact = self.root.find_conjunct(&|node| {
-            let mut path = None;
-            let is_exact = matches!(node, Node::Modifier(_))
-                || (is_exact_on_one_path(node, &mut path) && path.is_some_and(is_bounded));
-            (!is_exact).then_some(())
+    /// Whether a document matches exactly if it has a value within [`Filter::constraints`] on each bounded path.
+    /// `has_arrays` tells whether a path may lead through an array, and is `None` for one that is not bounded.
+    pub(crate) fn is_exact_on(&self, has_arrays: &dyn Fn(&str) -> Option<bool>) -> bool {
+        let (mut conjuncts, mut arrays) = (Vec::new(), BTreeSet::new());
+        collect_conjuncts(&self.root, &mut conjuncts);
+        conjuncts.into_iter().all(|node| match node {
+            Node::Modifier(_) => true,
+            // An expression compares an array as a whole, which no key shows.
+            Node::Expression(expression) => expression.only_equalities().is_some_and(|equalities| {
+                equalities.iter().all(|(path, value)| is_scalar(*value) && has_arrays(path) == Some(false))
+            }),
+            _ => {
+                let mut path = None;
+                // Two tests may hold for different elements of an array, so only one of them bounds the keys.
+                is_exact_on_one_path(node, &mut path)
+                    && path.is_some_and(|path| {
+                        has_arrays(path).is_some_and(|is_array| !is_array || (is_one_test(node) && arrays.insert(path)))
+                    })
+            }
+        })
+    }
+
+    /// Whether the filter says only that something is at `path`.
+    pub(crate) fn is_existence_of(&self, path: &str) -> bool {
+        fn is_existence(condition: &Condition) -> bool {
+            match condition {
+                Condition::All(conditions) => conditions.iter().all(is_existence),
+                other => matches!(other, Condition::Test(Test::Exists)),
+            }
+        }
+        let other = self.root.find_conjunct(&|node| match node {
+            Node::Field { path: at, condition } if at.as_str() == path && is_existence(condition) => None,
+            _ => Some(()),
         });
-        inexact.is_none()
+        other.is_none()
     }
 
     /// For each `$or` that must hold, one filter per branch. Every match satisfies one of them.
@@ -148,6 +173,16 @@ fn is_exact_on_one_path<'n>(node: &'n Node, common: &mut Option<&'n str>) -> boo
         }
         Node::Field { path, condition } => *common.get_or_insert(path.as_str()) == path.as_str() && is_exact(condition),
         _ => false,
+    }
+}
+
+/// Whether one value that passes one test satisfies the node.
+fn is_one_test(node: &Node) -> bool {
+    match node {
+        Node::Any(nodes) => nodes.iter().all(is_one_test),
+        Node::All(nodes) => matches!(&nodes[..], [only] if is_one_test(only)),
+        Node::Field { condition: Condition::All(parts), .. } => matches!(&parts[..], [Condition::Test(_)]),
+        _ => matches!(node, Node::Field { condition: Condition::Test(_), .. }),
     }
 }
 

@@ -4,7 +4,7 @@
 //! can order equal keys otherwise. If one is a candidate, an automatic index is used only for a result without equal keys.
 
 use super::bounds::Bounds;
-use super::{Access, Plan, best, special};
+use super::{Access, Plan, Ties, best, special};
 use crate::catalog::{Collection, Index};
 use crate::error::Result;
 use crate::executor;
@@ -46,7 +46,7 @@ pub(super) fn choose<'a>(
         None => own.into_iter().chain(declared.iter().cloned()).collect(),
     };
     let scan = best(snapshot, collection, plans, query)?;
-    if declared.iter().any(|plan| plan.reorders_ties)
+    if declared.iter().any(|plan| plan.ties != Ties::ById)
         && is_automatic(collection, &scan.plan)
         && may_have_ties(snapshot, &scan, query).unwrap_or(true)
     {
@@ -75,7 +75,12 @@ fn candidates(snapshot: &Snapshot<'_>, collection: &Collection, query: &Query) -
         let irregular = Bounds::irregular(snapshot.view, index, &query.filter)?;
         if irregular.is_empty() {
             plans.push(plan);
-        } else if plan.streams()
+            continue;
+        }
+        let exact = plan.exact && is_bounded && Bounds::is_irregular_exact(snapshot.view, index, &query.filter)?;
+        let counts_keys = exact && query.is_count;
+        if !counts_keys
+            && plan.streams()
             && let Some(ids) = few_ids(snapshot, index, &irregular, query)?
         {
             plan.irregular = ids;
@@ -83,7 +88,11 @@ fn candidates(snapshot: &Snapshot<'_>, collection: &Collection, query: &Query) -
         } else if is_bounded {
             let mut ranges = Bounds::of(index, &query.filter).ranges;
             ranges.extend(irregular);
-            plans.push(Plan::gathering(Access::Index { at, ranges }, false, query));
+            let access = Access::Index { at, ranges };
+            plans.push(match counts_keys {
+                true => Plan { exact, repeats: true, ..Plan::new(access, Some(Direction::Forward)) },
+                false => Plan::gathering(access, exact, query),
+            });
         }
     }
     let union = special::union(snapshot, collection, query, true)?;

@@ -1,6 +1,6 @@
 //! The key ranges of one index that hold all matches of a filter, and the plan that reads them.
 
-use super::{Access, Plan};
+use super::{Access, Plan, Ties};
 use crate::automatic::entries::{self, ARRAYS, OVERFLOW};
 use crate::catalog::Index;
 use crate::error::Result;
@@ -21,6 +21,8 @@ pub(super) struct Bounds {
     fixed: usize,
     /// The field after the points is limited to ranges.
     has_range: bool,
+    /// Any field may come from an array.
+    has_arrays: bool,
 }
 
 impl Bounds {
@@ -44,6 +46,12 @@ impl Bounds {
         Ok(ranges)
     }
 
+    /// Whether each entry in the [irregular](Self::irregular) ranges of an automatic index belongs to a match.
+    pub(super) fn is_irregular_exact(view: &dyn View, index: &Index, filter: &Filter) -> Result<bool> {
+        Ok(Self::after(entries::prefix(index, ARRAYS), index, filter, true).is_exact(index, filter)
+            && !view.scan(Family::Index, &entries::from_marker(index, OVERFLOW), Direction::Forward).advance()?)
+    }
+
     /// The bounds of the entries whose values follow `prefix`. With `has_arrays`, any field may come from an array.
     fn after(prefix: Vec<u8>, index: &Index, filter: &Filter, has_arrays: bool) -> Self {
         let mut prefixes = vec![prefix];
@@ -59,7 +67,7 @@ impl Bounds {
                 break;
             }
             if !intervals.iter().all(|interval| interval.point) {
-                return Self { ranges: ranges(&prefixes, &intervals), points, fixed, has_range: true };
+                return Self { ranges: ranges(&prefixes, &intervals), points, fixed, has_range: true, has_arrays };
             }
             prefixes = extended(&prefixes, &intervals);
             points += 1;
@@ -68,7 +76,7 @@ impl Bounds {
             }
         }
         let ranges = prefixes.iter().map(|prefix| KeyRange::prefix(prefix));
-        Self { ranges: ranges.collect(), points, fixed, has_range: false }
+        Self { ranges: ranges.collect(), points, fixed, has_range: false, has_arrays }
     }
 
     /// The number of leading fields that the ranges limit.
@@ -76,20 +84,29 @@ impl Bounds {
         self.points + usize::from(self.has_range)
     }
 
-    /// Whether the ranges hold one entry of each match and nothing else.
+    /// Whether each entry in the ranges belongs to a match.
     pub(super) fn is_exact(&self, index: &Index, filter: &Filter) -> bool {
         let fields = &index.spec.fields[..self.fields()];
-        let is_bounded = |path: &str| fields.iter().any(|field| field.path == path);
-        !index.is_multikey() && index.geo_field().is_none() && filter.is_exact_on(&is_bounded)
+        let has_arrays = |path: &str| {
+            let position = fields.iter().position(|field| field.path == path)?;
+            Some(self.has_arrays || index.multikey[position])
+        };
+        index.geo_field().is_none() && filter.is_exact_on(&has_arrays)
     }
 
     /// The cheapest way to read the ranges for `query`.
     pub(super) fn plan(mut self, at: usize, index: &Index, query: &Query) -> Plan {
         let exact = self.is_exact(index, &query.filter);
+        let repeats = index.multikey[self.fixed..].contains(&true);
         let order = |skipped: usize| {
             let direction = self.order(index, query, skipped)?;
-            let reorders = reorders_ties(&index.spec.fields[skipped..], direction, query);
-            (!reorders || !index.is_automatic()).then_some((direction, reorders))
+            let ties = ties(&index.spec.fields[skipped..], direction, query);
+            let is_allowed = match ties {
+                Ties::ById => true,
+                Ties::ByIdDescending => !index.is_automatic(),
+                Ties::ByOtherFields => !index.is_automatic() && !query.sort.is_stable(),
+            };
+            is_allowed.then_some((direction, ties))
         };
         let in_turn = order(self.fixed);
         let merged = (self.ranges.len() <= PLANNER_MERGE_RANGES_MAX).then(|| order(self.points)).flatten();
@@ -105,10 +122,14 @@ impl Bounds {
             (None, merged) => (Access::Merge { at, ranges, fields }, merged),
             (in_turn, _) => (Access::Index { at, ranges }, in_turn),
         };
+        let ties = order.map_or(Ties::ById, |(_, ties)| ties);
+        let turns_ties = ties == Ties::ByIdDescending && query.sort.is_stable();
         Plan {
             exact,
-            covered: exact && !index.is_automatic() && covers(index, query),
-            reorders_ties: order.is_some_and(|(_, reorders)| reorders),
+            covered: exact && !index.is_automatic() && !index.is_multikey() && covers(index, query),
+            repeats,
+            turns_ties,
+            ties: if turns_ties { Ties::ById } else { ties },
             ..Plan::new(access, order.map(|(direction, _)| direction))
         }
     }
@@ -161,11 +182,15 @@ impl Bounds {
     }
 }
 
-/// Whether entries that are ordered by `fields` can give equal sort keys in another order than that of their `_id`s.
-fn reorders_ties(fields: &[IndexField], direction: Direction, query: &Query) -> bool {
+/// The order that entries which are ordered by `fields` give to equal sort keys.
+fn ties(fields: &[IndexField], direction: Direction, query: &Query) -> Ties {
     let is_sorted = |path: &str| query.sort.fields().iter().any(|it| it.path.as_str() == path);
-    let has_ties = !query.sort.is_empty() && !is_sorted("_id");
-    has_ties && (direction == Direction::Backward || !fields.iter().all(|it| is_sorted(&it.path)))
+    match direction {
+        _ if query.sort.is_empty() || is_sorted("_id") => Ties::ById,
+        _ if !fields.iter().all(|it| is_sorted(&it.path)) => Ties::ByOtherFields,
+        Direction::Forward => Ties::ById,
+        Direction::Backward => Ties::ByIdDescending,
+    }
 }
 
 /// Whether the query reads only top-level fields that the index holds.

@@ -6,13 +6,14 @@
 //! abandoned once it has cost about as much as the best one.
 
 use super::{Access, Plan, whole};
-use crate::catalog::Collection;
+use crate::catalog::{Collection, Index};
 use crate::error::{ErrorCode, Result};
+use crate::index_entries::entry_id;
 use crate::kv::{Cursor, Direction, Family};
 use crate::limits::{PLANNER_TRIAL_BYTES_MAX, PLANNER_TRIAL_MATCHES_MAX};
 use crate::query::Query;
 use crate::read::Snapshot;
-use crate::scan::{Effort, GATHERED_ID_OVERHEAD_BYTES, Progress, Scan, cursor};
+use crate::scan::{Effort, GATHERED_ID_OVERHEAD_BYTES, Gathering, Progress, Scan, cursor};
 use crate::state::load_tally;
 
 /// The cost of reading and matching the next document of a collection scan. Reading an index key costs 1.
@@ -32,6 +33,8 @@ struct Candidate<'a> {
     uncounted: Option<Vec<Box<dyn Cursor + 'a>>>,
     /// Keys that were counted, and their bytes.
     counted: (u64, usize),
+    /// The first `_id`s among the counted keys, if the plan would otherwise read those keys again to find them.
+    first_ids: Option<(&'a Index, Gathering)>,
     /// `scan.plan.cost` is the cost of the whole plan.
     is_final: bool,
 }
@@ -64,7 +67,10 @@ pub(super) fn run<'a>(
         }
     };
     let mut scan = winner.scan;
-    planning.keys_examined += winner.counted.0;
+    match (winner.first_ids, winner.uncounted.as_deref()) {
+        (Some((_, ids)), Some([])) => scan.start_with(ids.finish(), winner.counted.0),
+        _ => planning.keys_examined += winner.counted.0,
+    }
     for loser in candidates.into_iter().chain(failed) {
         planning.keys_examined += loser.counted.0 + loser.scan.effort.keys_examined;
         planning.documents_examined += loser.scan.effort.documents_examined;
@@ -99,7 +105,14 @@ impl<'a> Candidate<'a> {
             }
             uncounted = Some(cursors);
         }
-        Self { scan: Scan::new(snapshot, collection, plan, query), uncounted, counted: (0, 0), is_final }
+        let first_ids = match plan.access {
+            Access::Index { at, .. } if plan.gathers => {
+                let ids = Gathering::new(&plan, query, snapshot.budget);
+                ids.is_bounded().then_some((&collection.indexes[at], ids))
+            }
+            _ => None,
+        };
+        Self { scan: Scan::new(snapshot, collection, plan, query), uncounted, counted: (0, 0), first_ids, is_final }
     }
 
     fn measure(&mut self, query: &Query, documents: u64) -> Result<()> {
@@ -122,6 +135,11 @@ impl<'a> Candidate<'a> {
                 *keys += 1;
                 *bytes += cursor.key().len() + GATHERED_ID_OVERHEAD_BYTES;
                 budget.check_time(*keys)?;
+                if let Some((index, ids)) = &mut self.first_ids
+                    && !ids.offer(entry_id(index, cursor.key(), cursor.value())?)
+                {
+                    self.first_ids = None;
+                }
             } else {
                 cursors.pop();
             }
@@ -135,9 +153,7 @@ impl<'a> Candidate<'a> {
             true => 0,
             false => needed,
         };
-        let collection = self.scan.collection;
-        let is_multikey = plan.access.index().is_some_and(|at| collection.indexes[at].is_multikey());
-        let holds_ids = (plan.gathers || is_multikey) && needed == *keys;
+        let holds_ids = (plan.gathers || plan.repeats) && needed == *keys;
         let is_too_large = holds_ids && *bytes > budget.memory_bytes_max;
         let sorted = if plan.ordered { 0 } else { *keys };
         plan.examined = *keys;

@@ -1,8 +1,8 @@
-//! Plans for particular query shapes: `$or`, `$text`, `$near` and distinct values.
+//! Plans for particular query shapes: `$or`, `$text` and `$near`.
 
 use std::cmp::Reverse;
 
-use super::bounds::{Bounds, covers, extended, intervals, is_too_large};
+use super::bounds::{Bounds, extended, intervals, is_too_large};
 use super::{Access, Plan, automatic, holds_all_matches, id_access, usable, whole};
 use crate::catalog::Collection;
 use crate::error::{Error, ErrorCode, ErrorKind, Result};
@@ -120,22 +120,4 @@ pub(super) fn near(collection: &Collection, path: &str, query: &Query) -> Result
 collection.name
 ),
 ).with_kind(ErrorKind::IndexMissing { collection: collection.name.to_string() }))
-}
-
-/// A plan that returns at least one match for each distinct value at `path`, if an index allows skipping the others.
-pub(crate) fn distinct(collection: &Collection, path: &str, query: &Query) -> Option<Plan> {
-    if query.filter.hint().is_some() {
-        return None;
-    }
-    usable(collection, &query.filter).find_map(|(at, index)| {
-        let mut fields = index.spec.fields.iter();
-        let position = fields.position(|field| field.path == path)?;
-        let bounds = Bounds::of(index, &query.filter);
-        if position > bounds.points || !bounds.is_exact(index, &query.filter) {
-            return None;
-        }
-        let (ranges, fields) = (bounds.ranges, position + 1);
-        let access = Access::Distinct { at, ranges, fields };
-        Some(Plan { exact: true, covered: covers(index, query), ..Plan::new(access, Some(Direction::Forward)) })
-    })
 }

@@ -7,7 +7,7 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use super::*;
 use crate::executor;
-use crate::fixture::{COLLECTION, ENV, Fixture, aggregate_op, count_op, find, find_op, raw};
+use crate::fixture::{COLLECTION, ENV, Fixture, aggregate_op, count_op, fields, find, find_op, raw};
 use crate::guard::Guard;
 use crate::op::{FindOp, IndexOptions, Op, OpReply};
 use crate::query::{Budget, parse_filter};
@@ -86,6 +86,70 @@ fn everyday_shapes_examine_what_mongodb_examines() {
         let (tried_keys, tried_documents) = plan.get_document("planning").map_or((0, 0), examined);
         assert!(tried_keys + 3 * tried_documents <= 8 * (keys + 3 * documents) + 200, "{plan}");
     }
+}
+
+#[test]
+fn lists_and_reports_examine_what_they_return() {
+    // Each of 20 users has 60 orders, two orders share a time, and each of 100 goods is in 24 orders.
+    let order = |n: i32| {
+        let items = [n % 50, 50 + n % 50].map(|sku| doc! { "sku": sku }).to_vec();
+        doc! { "_id": n, "user": format!("u{}", n % 20), "at": at(n / 2), "good": n % 50, "items": items, "tags": [n % 7, 9] }
+    };
+    let db = Fixture::with(&(0..1200).map(order).collect::<Vec<_>>());
+    for (name, keys) in [
+        ("user", doc! { "user": 1, "at": 1 }),
+        ("at", doc! { "at": 1 }),
+        ("good", doc! { "good": 1 }),
+        ("sku", doc! { "items.sku": 1 }),
+    ] {
+        db.index(name, &keys, false, IndexOptions::default()).unwrap();
+    }
+    db.request_index(fields(&doc! { "tags": 1 }), None);
+    db.finish_builds();
+    let join = || doc! { "$lookup": { "from": COLLECTION, "localField": "good", "foreignField": "_id", "as": "j" } };
+    let page = |mut stages: Vec<Document>| {
+        stages.extend([doc! { "$sort": { "at": -1 } }, doc! { "$skip": 100 }, doc! { "$limit": 10 }]);
+        aggregate_op(&stages)
+    };
+    let unwind = |path: &str, keeps: bool| doc! { "$unwind": { "path": path, "preserveNullAndEmptyArrays": keeps } };
+    let by_user = |end: &str| doc! { "$group": { "_id": "$user", "at": { end: "$at" } } };
+    let by_id = || doc! { "$sort": { "_id": 1 } };
+    let of_goods = |mut lookup: Document| {
+        lookup.extend(doc! { "from": COLLECTION, "as": "orders" });
+        aggregate_op(&[doc! { "$limit": 5 }, doc! { "$lookup": lookup }])
+    };
+    let count = || doc! { "$count": "n" };
+    let same_good = doc! { "$match": { "$expr": { "$eq": ["$good", "$$id"] } } };
+    let sum = doc! { "$group": { "_id": null, "n": { "$sum": 1 } } };
+    let late = doc! { "at": { "$gte": at(500) } };
+    // The operation, and the most keys and documents that it may examine.
+    for (op, keys_max, documents_max) in [
+        (page(vec![join(), doc! { "$project": { "at": 1, "j": 1 } }]), 110, 20),
+        (page(vec![join(), unwind("$j", true)]), 110, 220),
+        (page(vec![join(), unwind("$j", false)]), 110, 220),
+        (aggregate_op(&[doc! { "$match": { "good": 3 } }, join(), doc! { "$sort": { "at": 1 } }, count()]), 24, 0),
+        (aggregate_op(&[doc! { "$match": &late }, doc! { "$skip": 100 }, doc! { "$limit": 10 }]), 200, 10),
+        (aggregate_op(&[doc! { "$sort": { "user": -1, "at": -1 } }, by_user("$first")]), 20, 20),
+        (aggregate_op(&[doc! { "$sort": { "user": 1, "at": -1 } }, by_user("$first")]), 20, 20),
+        (aggregate_op(&[doc! { "$sort": { "at": -1 } }, by_user("$first")]), 20, 20),
+        (aggregate_op(&[doc! { "$sort": { "at": 1 } }, by_user("$last")]), 40, 40),
+        (aggregate_op(&[by_user("$max"), by_id()]), 20, 20),
+        (aggregate_op(&[doc! { "$group": { "_id": null, "at": { "$min": "$at" } } }]), 1, 1),
+        (aggregate_op(&[unwind("$user", true), doc! { "$group": { "_id": "$user" } }, by_id()]), 20, 20),
+        (count_op(&doc! { "items.sku": 3 }), 24, 0),
+        (count_op(&doc! { "items.sku": { "$in": [3, 4, 53] } }), 72, 0),
+        (count_op(&doc! { "tags": 3 }), 171, 0),
+        (of_goods(doc! { "localField": "_id", "foreignField": "items.sku", "pipeline": [count()] }), 120, 5),
+        (of_goods(doc! { "let": { "id": "$_id" }, "pipeline": [same_good, sum] }), 120, 5),
+    ] {
+        let plan = db.explain(op);
+        let (keys, documents) = (plan.get_i64("keysExamined").unwrap(), plan.get_i64("documentsExamined").unwrap());
+        assert!(keys <= keys_max && documents <= documents_max, "{plan}");
+    }
+    // The keys that the planner counts for an unsorted page are not read again.
+    let plan = db.explain(find_op(find(&late, &doc! {}, 0, Some(10))));
+    let planning = plan.get_document("planning").unwrap().get_i64("keysExamined").unwrap();
+    assert_eq!(plan.get_i64("keysExamined").unwrap() + planning, 200, "{plan}");
 }
 
 #[test]

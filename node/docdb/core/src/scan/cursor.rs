@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
+use super::ties;
 use crate::catalog::Index;
 use crate::error::Result;
 use crate::index_entries;
@@ -11,6 +12,9 @@ use crate::kv::{Cursor, Direction, Family, KeyRange, StorageError, StorageResult
 /// Up to this many ranges get a cursor each, which never reads the deleted keys between them. With more, creating the
 /// cursors costs more than the scan.
 const SEPARATE_CURSORS_MAX: usize = 8;
+
+/// A seek costs about as much as this many steps.
+const STEPS_BEFORE_SEEK: usize = 8;
 
 /// The entries of ascending, disjoint ranges.
 pub(crate) fn ranges<'a>(
@@ -50,9 +54,9 @@ struct Skipping<'a> {
     direction: Direction,
 }
 
-impl Cursor for Skipping<'_> {
-    fn advance(&mut self) -> StorageResult<bool> {
-        let mut has_entry = self.all.advance()?;
+impl Skipping<'_> {
+    /// Moves on until the current entry lies in a range.
+    fn settle(&mut self, mut has_entry: bool) -> StorageResult<bool> {
         while has_entry && let Some(range) = self.remaining.last() {
             if range.contains(self.all.key()) {
                 return Ok(true);
@@ -64,6 +68,18 @@ impl Cursor for Skipping<'_> {
             }
         }
         Ok(false)
+    }
+}
+
+impl Cursor for Skipping<'_> {
+    fn advance(&mut self) -> StorageResult<bool> {
+        let has_entry = self.all.advance()?;
+        self.settle(has_entry)
+    }
+
+    fn skip_to(&mut self, range: &KeyRange, direction: Direction) -> StorageResult<bool> {
+        let has_entry = self.all.skip_to(range, direction)?;
+        self.settle(has_entry)
     }
 
     fn key(&self) -> &[u8] {
@@ -81,7 +97,7 @@ struct Chained<'a> {
     direction: Direction,
     /// The next range is the last.
     remaining: Vec<KeyRange>,
-    current: Option<(KeyRange, Box<dyn Cursor + 'a>)>,
+    current: Option<Box<dyn Cursor + 'a>>,
 }
 
 impl<'a> Chained<'a> {
@@ -93,7 +109,7 @@ impl<'a> Chained<'a> {
 impl Cursor for Chained<'_> {
     fn advance(&mut self) -> StorageResult<bool> {
         loop {
-            if let Some((_, cursor)) = &mut self.current
+            if let Some(cursor) = &mut self.current
                 && cursor.advance()?
             {
                 return Ok(true);
@@ -102,60 +118,84 @@ impl Cursor for Chained<'_> {
                 return Ok(false);
             };
             let cursor = self.view.scan(self.family, &range, self.direction);
-            self.current = Some((range, cursor));
+            self.current = Some(cursor);
+        }
+    }
+
+    fn skip_to(&mut self, range: &KeyRange, direction: Direction) -> StorageResult<bool> {
+        loop {
+            if let Some(cursor) = &mut self.current
+                && cursor.skip_to(range, direction)?
+            {
+                return Ok(true);
+            }
+            let has_entry = self.advance()?;
+            if !has_entry || !range.is_ahead_of(self.key(), direction) {
+                return Ok(has_entry);
+            }
         }
     }
 
     fn key(&self) -> &[u8] {
-        self.current.as_ref().map_or(&[], |(_, cursor)| cursor.key())
+        self.current.as_ref().map_or(&[], |cursor| cursor.key())
     }
 
     fn value(&self) -> &[u8] {
-        self.current.as_ref().map_or(&[], |(_, cursor)| cursor.value())
+        self.current.as_ref().map_or(&[], |cursor| cursor.value())
     }
+}
+
+/// Moves a cursor, which must be at an entry, on until its key does not begin with `prefix`. False at the end.
+pub(crate) fn leave(entries: &mut dyn Cursor, prefix: &[u8], direction: Direction) -> StorageResult<bool> {
+    let mut steps = 0;
+    while entries.key().starts_with(prefix) {
+        if steps == STEPS_BEFORE_SEEK {
+            // A cursor looks only at the bound that it reaches first.
+            let beyond = KeyRange { start: after_prefix(prefix), end: prefix.to_vec() };
+            return entries.skip_to(&beyond, direction);
+        }
+        if !entries.advance()? {
+            return Ok(false);
+        }
+        steps += 1;
+    }
+    Ok(true)
+}
+
+/// [`index_entries::prefix_length`], with the error of a cursor.
+pub(super) fn prefix_length(index: &Index, key: &[u8], fields: usize) -> StorageResult<usize> {
+    index_entries::prefix_length(index, key, fields).map_err(|error| StorageError::corrupt(error.message))
 }
 
 /// The first entry for each distinct value of the first `fields` fields of an index.
 pub(super) fn distinct<'a>(
     view: &'a dyn View,
     index: &'a Index,
-    ranges: &[KeyRange],
-    fields: usize,
+    (within, fields): (&[KeyRange], usize),
+    direction: Direction,
 ) -> Box<dyn Cursor + 'a> {
-    Box::new(Distinct {
-        entries: Chained::new(view, Family::Index, ranges, Direction::Forward),
-        index,
-        fields,
-        prefix: Vec::new(),
-    })
+    let entries = ranges(view, Family::Index, within, direction);
+    Box::new(Distinct { entries, index, fields, direction, prefix: Vec::new() })
 }
 
 struct Distinct<'a> {
-    entries: Chained<'a>,
+    entries: Box<dyn Cursor + 'a>,
     index: &'a Index,
     fields: usize,
+    direction: Direction,
     /// The key prefix of the current entry; empty before the first.
     prefix: Vec<u8>,
 }
 
 impl Cursor for Distinct<'_> {
     fn advance(&mut self) -> StorageResult<bool> {
-        while self.entries.advance()? {
+        let has_entry = self.entries.advance()?
+            && (self.prefix.is_empty() || leave(self.entries.as_mut(), &self.prefix, self.direction)?);
+        if has_entry {
             let key = self.entries.key();
-            if self.prefix.is_empty() || !key.starts_with(&self.prefix) {
-                let length = index_entries::prefix_length(self.index, key, self.fields)
-                    .map_err(|error| StorageError::corrupt(error.message))?;
-                self.prefix = key[..length].to_vec();
-                return Ok(true);
-            }
-            // A step is cheaper than a seek, so the seek happens only once a value repeats.
-            if let Some((range, _)) = self.entries.current.take() {
-                let start = after_prefix(&self.prefix);
-                let rest = KeyRange { start, ..range };
-                self.entries.remaining.extend((!rest.is_empty()).then_some(rest));
-            }
+            key[..prefix_length(self.index, key, self.fields)?].clone_into(&mut self.prefix);
         }
-        Ok(false)
+        Ok(has_entry)
     }
 
     fn key(&self) -> &[u8] {
@@ -168,20 +208,24 @@ impl Cursor for Distinct<'_> {
 }
 
 /// The entries of ranges that each fix the first `fields` fields of an index, in the order of the rest of their keys.
+/// With `turns_ties`, a backward cursor returns the entries of equal values in `_id` order.
 pub(super) fn merged<'a>(
     view: &'a dyn View,
-    index: &Index,
+    index: &'a Index,
     (ranges, fields): (&[KeyRange], usize),
     direction: Direction,
+    turns_ties: bool,
 ) -> Result<Box<dyn Cursor + 'a>> {
     let mut waiting = BinaryHeap::with_capacity(ranges.len());
     for range in ranges {
+        let entries = view.scan(Family::Index, range, direction);
         let mut input = Input {
             prefix_length: index_entries::prefix_length(index, &range.start, fields)?,
-            cursor: view.scan(Family::Index, range, direction),
+            cursor: if turns_ties { ties::forward(view, index, entries) } else { entries },
             direction,
+            turned: turns_ties.then_some((index, 0)),
         };
-        if input.cursor.advance()? {
+        if input.advance()? {
             waiting.push(input);
         }
     }
@@ -199,23 +243,35 @@ struct Input<'a> {
     cursor: Box<dyn Cursor + 'a>,
     prefix_length: usize,
     direction: Direction,
+    /// If equal values come in `_id` order despite the direction: the index, and where the current key's values end.
+    turned: Option<(&'a Index, usize)>,
 }
 
 impl Input<'_> {
+    fn advance(&mut self) -> StorageResult<bool> {
+        let has_entry = self.cursor.advance()?;
+        if has_entry && let Some((index, end)) = &mut self.turned {
+            *end = prefix_length(index, self.cursor.key(), index.spec.fields.len())?;
+        }
+        Ok(has_entry)
+    }
+
     /// The value of an entry is the `_id` where the key does not end with it.
     fn position(&self) -> (Option<&[u8]>, &[u8]) {
         let rest = self.cursor.key().get(self.prefix_length..);
         (rest, self.cursor.value())
+    }
+
+    fn turned_values(&self) -> Option<&[u8]> {
+        self.cursor.key().get(self.prefix_length..self.turned?.1)
     }
 }
 
 impl Ord for Input<'_> {
     fn cmp(&self, other: &Self) -> Ordering {
         let ascending = self.position().cmp(&other.position());
-        match self.direction {
-            Direction::Forward => ascending.reverse(),
-            Direction::Backward => ascending,
-        }
+        let is_turned = self.turned_values().is_some_and(|values| Some(values) == other.turned_values());
+        if self.direction == Direction::Forward || is_turned { ascending.reverse() } else { ascending }
     }
 }
 
@@ -236,7 +292,7 @@ impl Eq for Input<'_> {}
 impl Cursor for Merged<'_> {
     fn advance(&mut self) -> StorageResult<bool> {
         if let Some(mut input) = self.current.take()
-            && input.cursor.advance()?
+            && input.advance()?
         {
             self.waiting.push(input);
         }

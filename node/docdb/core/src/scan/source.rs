@@ -2,7 +2,7 @@
 
 use bson::{Bson, Document, RawDocumentBuf};
 
-use super::{GATHERED_ID_OVERHEAD_BYTES, Scan, cursor};
+use super::{Gathering, Scan, cursor, ties};
 use crate::catalog::Index;
 use crate::error::{Error, Result};
 use crate::index_entries;
@@ -12,9 +12,6 @@ use crate::planner::{Access, whole};
 use crate::query::Query;
 use crate::read::raw;
 use crate::value::decode_value;
-
-/// Gathered `_id`s are not cut to the wanted number while there are fewer than this.
-const CUT_IDS_MIN: usize = 1024;
 
 pub(super) enum Source<'a> {
     Documents(Box<dyn Cursor + 'a>),
@@ -70,7 +67,7 @@ impl Source<'_> {
 }
 
 /// A key does not tell 1 from 1.0, or null from a missing field.
-fn is_preserved_by_key(value: &Bson) -> bool {
+pub(crate) fn is_preserved_by_key(value: &Bson) -> bool {
     match value {
         Bson::Double(number) => !number.is_nan(),
         Bson::String(_) | Bson::Boolean(_) | Bson::DateTime(_) | Bson::ObjectId(_) => true,
@@ -82,7 +79,7 @@ impl<'a> Scan<'a> {
     pub(super) fn open(&mut self, query: &Query) -> Result<Source<'a>> {
         if self.plan.gathers {
             if let Some(ids) = self.gather(query)? {
-                return Ok(Source::of_ids(ids, self.plan.direction));
+                return Ok(Source::Ids(ids.into_iter(), Vec::new()));
             }
             // With so many matches, a scan of the collection costs no more, and it has the same order.
             self.rejected.push(self.plan.clone());
@@ -93,7 +90,7 @@ impl<'a> Scan<'a> {
     }
 
     fn source_of(&self, access: &Access, direction: Direction, query: &Query) -> Result<Source<'a>> {
-        let (view, indexes) = (self.view, &self.collection.indexes);
+        let (view, indexes, turns_ties) = (self.view, &self.collection.indexes, self.plan.turns_ties);
         let (index, cursor) = match access {
             Access::Nothing => return Ok(Source::of_ids(Vec::new(), direction)),
             Access::Ids(ids) => return Ok(Source::of_ids(ids.clone(), direction)),
@@ -102,12 +99,17 @@ impl<'a> Scan<'a> {
                 let cursor = cursor::ranges(view, Family::Docs, &ranges, direction);
                 return Ok(Source::Documents(cursor));
             }
-            Access::Index { at, ranges } => (at, cursor::ranges(view, Family::Index, ranges, direction)),
+            Access::Index { at, ranges } => {
+                let entries = cursor::ranges(view, Family::Index, ranges, direction);
+                (at, if turns_ties { ties::forward(view, &indexes[*at], entries) } else { entries })
+            }
             Access::Merge { at, ranges, fields } => {
-                let cursor = cursor::merged(view, &indexes[*at], (ranges, *fields), direction)?;
+                let cursor = cursor::merged(view, &indexes[*at], (ranges, *fields), direction, turns_ties)?;
                 (at, cursor)
             }
-            Access::Distinct { at, ranges, fields } => (at, cursor::distinct(view, &indexes[*at], ranges, *fields)),
+            Access::Distinct { at, ranges, fields } => {
+                (at, cursor::distinct(view, &indexes[*at], (ranges, *fields), direction))
+            }
             Access::Union(_) | Access::Near { .. } => {
                 return Err(Error::internal("this query plan has no cursor"));
             }
@@ -128,43 +130,18 @@ impl<'a> Scan<'a> {
         ranges
     }
 
-    /// The distinct `_id`s of the plan's entries, ascending. `None` if they do not fit into memory.
+    /// The distinct `_id`s of the plan's entries, in its direction. `None` if they do not fit into memory.
     fn gather(&mut self, query: &Query) -> Result<Option<Vec<Vec<u8>>>> {
-        // If every entry is a match, only the first `_id`s can be part of the result.
-        let keeps_first = self.plan.exact && self.plan.ordered;
-        let wanted = query.wanted().filter(|_| keeps_first);
-        let wanted = wanted.and_then(|wanted| usize::try_from(wanted).ok());
-        let is_forward = self.plan.direction == Direction::Forward;
-        let (mut ids, mut bytes) = (Vec::<Vec<u8>>::new(), 0);
-        let mut worst_kept: Option<Vec<u8>> = None;
-        let size = |id: &[u8]| id.len() + GATHERED_ID_OVERHEAD_BYTES;
+        let mut ids = Gathering::new(&self.plan, query, self.budget);
         for branch in self.plan.access.clone().branches() {
             let mut source = self.source_of(branch, Direction::Forward, query)?;
             while source.advance()? {
                 self.count_key()?;
-                let id = source.id()?;
-                let is_worse = |worst: &[u8]| if is_forward { id > worst } else { id < worst };
-                if id <= query.after.as_slice() || worst_kept.as_deref().is_some_and(is_worse) {
-                    continue;
-                }
-                bytes += size(id);
-                if bytes > self.budget.memory_bytes_max {
+                if !ids.offer(source.id()?) {
                     return Ok(None);
-                }
-                ids.push(id.to_vec());
-                if let Some(wanted) = wanted
-                    && ids.len() >= CUT_IDS_MIN.max(wanted.saturating_mul(2))
-                {
-                    ids.sort_unstable_by(|a, b| if is_forward { a.cmp(b) } else { b.cmp(a) });
-                    ids.dedup();
-                    ids.truncate(wanted);
-                    worst_kept = ids.last().filter(|_| ids.len() == wanted).cloned();
-                    bytes = ids.iter().map(|id| size(id)).sum();
                 }
             }
         }
-        ids.sort_unstable();
-        ids.dedup();
-        Ok(Some(ids))
+        Ok(Some(ids.finish()))
     }
 }

@@ -1,0 +1,187 @@
+//! A seeded property test: rearranged pipelines, seeks for groups and keys that prove a match give the answer of the plain
+//! execution, byte for byte.
+
+use std::collections::BTreeMap;
+
+use bson::{Bson, Document, bson, doc};
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom as _;
+use rand::{RngExt as _, SeedableRng as _};
+
+use crate::fixture::{COLLECTION, ENV, Fixture, aggregate_op, count_op, fields, find, find_op};
+use crate::op::{IndexOptions, Op};
+use crate::query::Budget;
+
+struct Generator {
+    random: StdRng,
+    /// The share of values that are null, missing or of another type.
+    odd_share: f64,
+}
+
+impl Generator {
+    fn below(&mut self, end: i32) -> i32 {
+        self.random.random_range(0..end)
+    }
+
+    fn one_of<T: Clone>(&mut self, options: &[T]) -> T {
+        options.choose(&mut self.random).unwrap().clone()
+    }
+
+    fn sign(&mut self) -> i32 {
+        self.one_of(&[1, -1])
+    }
+
+    /// `g` and `k` have long runs of equal values, and `at` short ones.
+    fn value(&mut self, path: &str) -> Bson {
+        let n = self.below(match path {
+            "at" => 40,
+            "k" => 3,
+            _ => 6,
+        });
+        match self.random.random_bool(self.odd_share) {
+            true => self.one_of(&[Bson::Null, f64::from(n).into(), n.into(), f64::NAN.into(), bson!({ "x": n })]),
+            false if path == "g" => format!("g{n}").into(),
+            false => n.into(),
+        }
+    }
+
+    fn document(&mut self, id: i32) -> Document {
+        let tags: Vec<_> = (0..self.below(4)).map(|_| self.value("tags")).collect();
+        let items: Vec<_> = (0..self.below(3)).map(|_| doc! { "x": self.value("x"), "y": self.value("y") }).collect();
+        let mut document = doc! { "_id": id, "tags": &tags, "items": items };
+        if self.random.random_bool(self.odd_share) {
+            document.insert("tags", self.one_of(&[bson!([tags]), bson!(2), Bson::Null]));
+        }
+        for path in ["g", "k", "at"] {
+            if !self.random.random_bool(self.odd_share) {
+                document.insert(path, self.value(path));
+            }
+        }
+        document
+    }
+
+    fn condition(&mut self) -> Document {
+        let path = self.one_of(&["g", "k", "k", "at", "tags", "tags", "items.x", "items.y"]);
+        let (one, other) = (self.value(path), self.value(path));
+        match self.below(10) {
+            0 => doc! { path: { "$gte": one, "$lte": other } },
+            1 => doc! { path: { "$gt": one } },
+            2 => doc! { path: { "$all": [one, other] } },
+            3 => doc! { "$or": [{ path: one }, { path: { "$lt": other } }] },
+            4 => doc! { "$expr": { "$eq": [format!("${path}"), { "$literal": one }] } },
+            5 | 6 => doc! { path: { "$in": [one, other] } },
+            _ => doc! { path: one },
+        }
+    }
+
+    fn filter(&mut self) -> Document {
+        match self.below(5) {
+            0 | 1 => doc! {},
+            2 | 3 => self.condition(),
+            _ => doc! { "$and": [self.condition(), self.condition()] },
+        }
+    }
+
+    fn sort(&mut self) -> Document {
+        let paths = self.one_of(&["at", "at", "g at", "g at", "at g", "g", "k", "_id", "at _id", "k at"]);
+        paths.split(' ').map(|path| (path.to_owned(), Bson::from(self.sign()))).collect()
+    }
+
+    /// Stages that a sort or a count may pass, and some that it may not.
+    fn passed(&mut self) -> Vec<Document> {
+        let join = doc! { "$lookup": { "from": COLLECTION, "localField": "at", "foreignField": "_id", "as": "j" } };
+        let unwind =
+            |path: &str, keeps: bool| doc! { "$unwind": { "path": path, "preserveNullAndEmptyArrays": keeps } };
+        let options = [
+            vec![join.clone()],
+            vec![join.clone(), unwind("$j", true)],
+            vec![join.clone(), unwind("$j", false)],
+            vec![join, doc! { "$match": { "j.k": 1 } }],
+            vec![unwind("$tags", true)],
+            vec![unwind("$tags", false)],
+            vec![doc! { "$addFields": { "n": "$k" } }],
+            vec![doc! { "$addFields": { "at": "$k" } }],
+            vec![doc! { "$project": { "at": 1, "g": 1, "tags": 1 } }],
+        ];
+        (0..=self.below(2)).flat_map(|_| self.one_of(&options)).collect()
+    }
+
+    /// A kind of pipeline, and its stages after the filter.
+    fn stages(&mut self) -> (&'static str, Vec<Document>) {
+        let key = self.one_of(&[bson!("$g"), bson!("$g"), bson!("$k"), Bson::Null]);
+        let (skip, limit) = (doc! { "$skip": self.below(3) * 9 }, doc! { "$limit": 1 + self.below(25) });
+        let after = self.one_of(&[vec![], vec![doc! { "$sort": { "_id": 1 } }]]);
+        match self.below(10) {
+            0..3 => ("page", [self.passed(), vec![doc! { "$sort": self.sort() }, skip, limit]].concat()),
+            3..6 => {
+                let end = self.one_of(&["$first", "$last"]);
+                let group = doc! { "_id": key, "one": { "$first": "$_id" }, "other": { end: "$$ROOT" } };
+                ("ends", vec![doc! { "$sort": self.sort() }, doc! { "$group": group }])
+            }
+            6 => {
+                let end = self.one_of(&["$min", "$max"]);
+                let group = doc! { "_id": key, "one": { "$max": "$at" }, "other": { end: "$at" } };
+                ("extremes", [vec![doc! { "$group": group }], after].concat())
+            }
+            7 => {
+                let path = self.one_of(&["g", "k", "tags"]);
+                let (field, keeps) = (format!("${path}"), self.below(2) == 0);
+                let mut stages = vec![doc! { "$unwind": { "path": &field, "preserveNullAndEmptyArrays": keeps } }];
+                stages.extend(self.one_of(&[None, Some(doc! { "$match": { path: { "$exists": true } } })]));
+                ("elements", [stages, vec![doc! { "$group": { "_id": field } }], after].concat())
+            }
+            8 => {
+                let count = self.one_of(&[doc! { "$count": "n" }, doc! { "$group": { "_id": 7, "n": { "$sum": 1 } } }]);
+                ("count", [self.passed(), vec![count]].concat())
+            }
+            _ => ("unsorted", vec![skip, limit]),
+        }
+    }
+}
+
+/// Adds, for each kind of query, how often it examined fewer documents than the plain execution.
+fn compare(seed: u64, savings: &mut BTreeMap<&'static str, u64>) {
+    let mut generator = Generator { random: StdRng::seed_from_u64(seed), odd_share: [0.0, 0.08][seed as usize % 2] };
+    let documents: Vec<_> = (0..120).map(|id| generator.document(id)).collect();
+    let (bare, db) = (Fixture::with(&documents), Fixture::with(&documents));
+    for paths in ["at", "g at", "k at", "k g at", "g", "tags", "tags at", "items.x items.y", "k tags"] {
+        let keys: Document = paths.split(' ').map(|path| (path.to_owned(), Bson::from(generator.sign()))).collect();
+        let options = IndexOptions { sparse: generator.below(10) == 0, ..IndexOptions::default() };
+        match generator.below(6) {
+            0 => {}
+            1 => db.request_index(fields(&keys), None),
+            _ => db.index(&paths.replace([' ', '.'], "_"), &keys, false, options).unwrap(),
+        }
+    }
+    db.finish_builds();
+    let run = |db: &Fixture, op: &Op, optimize: bool| {
+        let budget = Budget { optimize, ..Budget::new(&|| false) };
+        (db.database.read(ENV, op, &budget, 0).unwrap(), budget.examined.get().documents)
+    };
+    for _ in 0..60 {
+        let (filter, (kind, stages)) = (generator.filter(), generator.stages());
+        let pipeline = [vec![doc! { "$match": &filter }], stages].concat();
+        // The ties of a leading sort depend on the indexes. No other answer does.
+        let plain = if kind == "ends" { &db } else { &bare };
+        for (kind, op, plain) in [
+            (kind, aggregate_op(&pipeline), plain),
+            ("keys", count_op(&filter), &bare),
+            ("find", find_op(find(&filter, &doc! {}, 2, Some(5))), &bare),
+        ] {
+            let ((found, examined), (expected, plain_examined)) = (run(&db, &op, true), run(plain, &op, false));
+            assert!(found == expected, "seed {seed}, {kind}: {pipeline:?} by {}", db.explain(op));
+            *savings.entry(kind).or_default() += u64::from(examined < plain_examined);
+        }
+    }
+}
+
+/// `YUNBASE_TEST_SEEDS` sets the number of seeds.
+#[test]
+fn rewrites_and_seeks_give_the_plain_answer() {
+    let seeds = std::env::var("YUNBASE_TEST_SEEDS").map_or(12, |count| count.parse().unwrap());
+    let mut savings = BTreeMap::new();
+    for seed in 0..seeds {
+        compare(seed, &mut savings);
+    }
+    assert!(savings.values().all(|count| *count > 0), "{savings:?}");
+}
