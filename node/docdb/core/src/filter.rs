@@ -40,6 +40,7 @@ pub(crate) use geo::{GeoTest, distance, intervals as geo_intervals, only_point};
 pub(crate) use modifier::{Hint, check_references};
 pub(crate) use parse::{Parser, is_operator_document};
 pub(crate) use pattern::WorkScope;
+pub(crate) use shape::Bounded;
 
 use modifier::Modifier;
 use schema::Schema;

@@ -200,6 +200,11 @@ fn candidates(snapshot: &Snapshot<'_>, collection: &Collection, query: &Query) -
     if let Some(ideal) = all.filter(|it| it.is_ideal()).max_by_key(|plan| plan.covered) {
         return Ok(vec![ideal.clone()]);
     }
+    if query.is_count
+        && let Some(plan) = special::count(collection, query)
+    {
+        return Ok(vec![plan]);
+    }
     let union = special::union(snapshot, collection, query, false)?;
     if let ([(1.., only)], None) = (bounded.as_slice(), &union)
         && only.streams()

@@ -11,6 +11,7 @@ use bson::{RawBson, RawBsonRef};
 
 use super::condition::{Condition, OrderTest, Test, is_nan};
 use super::pattern::Pattern;
+use super::shape::{collect_conjuncts, excluded, parts};
 use super::{Filter, Node};
 use crate::error::Result;
 use crate::value::Path;
@@ -140,6 +141,19 @@ impl Ranges {
         Self(common)
     }
 
+    /// All other keys. No interval may be open at its end.
+    fn complement(self) -> Self {
+        let (mut gaps, mut start) = (Vec::new(), Vec::new());
+        for interval in self.0 {
+            if start < interval.start {
+                gaps.push(Interval { start, end: Some(interval.start), point: false });
+            }
+            start = interval.end.unwrap_or_default();
+        }
+        gaps.push(Interval { start, end: None, point: false });
+        Self(gaps)
+    }
+
     /// Few points are better than many, points better than ranges, ranges closed at both ends better
     /// than open ones.
     fn cost(&self) -> (usize, usize) {
@@ -167,6 +181,21 @@ impl Filter {
         let mut found = Vec::new();
         collect(&self.root, path, multikey, &mut found);
         combine(found, multikey).0
+    }
+
+    /// The constraints on a path without arrays, less the values that `$ne` and `$nin` exclude.
+    pub(crate) fn constraints_with_negations(&self, path: &str) -> Vec<Interval> {
+        let (mut found, mut conjuncts) = (Vec::new(), Vec::new());
+        collect(&self.root, path, false, &mut found);
+        collect_conjuncts(&self.root, &mut conjuncts);
+        for node in conjuncts {
+            if let Node::Field { path: at, condition } = node
+                && at.as_str() == path
+            {
+                found.extend(parts(condition).iter().filter_map(excluded).map(|test| ranges_of(test).complement()));
+            }
+        }
+        combine(found, false).0
     }
 }
 

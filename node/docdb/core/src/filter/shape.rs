@@ -15,24 +15,40 @@ const DISJUNCTIONS_MAX: usize = 4;
 /// The number of other conditions that narrow each branch.
 const SHARED_CONDITIONS_MAX: usize = 8;
 
+/// How the key ranges on a path were found.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Bounded {
+    /// By [`Filter::constraints`], on a path that may lead through an array.
+    Array,
+    /// The same on a path that does not.
+    Value,
+    /// By [`Filter::constraints_with_negations`].
+    WithNegations,
+}
+
 impl Filter {
-    /// Whether a document matches exactly if it has a value within [`Filter::constraints`] on each bounded path.
-    /// `has_arrays` tells whether a path may lead through an array, and is `None` for one that is not bounded.
-    pub(crate) fn is_exact_on(&self, has_arrays: &dyn Fn(&str) -> Option<bool>) -> bool {
+    /// Whether a document matches exactly if it has a value within the ranges of each path that is `bounded`.
+    pub(crate) fn is_exact_on(&self, bounded: &dyn Fn(&str) -> Option<Bounded>) -> bool {
         let (mut conjuncts, mut arrays) = (Vec::new(), BTreeSet::new());
         collect_conjuncts(&self.root, &mut conjuncts);
         conjuncts.into_iter().all(|node| match node {
             Node::Modifier(_) => true,
             // An expression compares an array as a whole, which no key shows.
             Node::Expression(expression) => expression.only_equalities().is_some_and(|equalities| {
-                equalities.iter().all(|(path, value)| is_scalar(*value) && has_arrays(path) == Some(false))
+                let is_value = |path: &str| bounded(path).is_some_and(|how| how != Bounded::Array);
+                equalities.iter().all(|(path, value)| is_scalar(*value) && is_value(path))
             }),
+            Node::Field { path, condition } if bounded(path.as_str()) == Some(Bounded::WithNegations) => {
+                let is_listed = |part: &Condition| matches!(part, Condition::Test(test) if is_list_of_keys(test));
+                parts(condition).iter().all(|part| is_exact(part) || is_listed(part) || excluded(part).is_some())
+            }
             _ => {
                 let mut path = None;
                 // Two tests may hold for different elements of an array, so only one of them bounds the keys.
                 is_exact_on_one_path(node, &mut path)
                     && path.is_some_and(|path| {
-                        has_arrays(path).is_some_and(|is_array| !is_array || (is_one_test(node) && arrays.insert(path)))
+                        bounded(path)
+                            .is_some_and(|how| how != Bounded::Array || (is_one_test(node) && arrays.insert(path)))
                     })
             }
         })
@@ -40,12 +56,7 @@ impl Filter {
 
     /// Whether the filter says only that something is at `path`.
     pub(crate) fn is_existence_of(&self, path: &str) -> bool {
-        fn is_existence(condition: &Condition) -> bool {
-            match condition {
-                Condition::All(conditions) => conditions.iter().all(is_existence),
-                other => matches!(other, Condition::Test(Test::Exists)),
-            }
-        }
+        let is_existence = |condition: &Condition| matches!(parts(condition), [Condition::Test(Test::Exists)]);
         let other = self.root.find_conjunct(&|node| match node {
             Node::Field { path: at, condition } if at.as_str() == path && is_existence(condition) => None,
             _ => Some(()),
@@ -122,7 +133,7 @@ impl Node {
     }
 }
 
-fn collect_conjuncts<'n>(node: &'n Node, conjuncts: &mut Vec<&'n Node>) {
+pub(super) fn collect_conjuncts<'n>(node: &'n Node, conjuncts: &mut Vec<&'n Node>) {
     match node {
         Node::All(nodes) => nodes.iter().for_each(|node| collect_conjuncts(node, conjuncts)),
         node => conjuncts.push(node),
@@ -181,8 +192,37 @@ fn is_one_test(node: &Node) -> bool {
     match node {
         Node::Any(nodes) => nodes.iter().all(is_one_test),
         Node::All(nodes) => matches!(&nodes[..], [only] if is_one_test(only)),
-        Node::Field { condition: Condition::All(parts), .. } => matches!(&parts[..], [Condition::Test(_)]),
-        _ => matches!(node, Node::Field { condition: Condition::Test(_), .. }),
+        Node::Field { condition, .. } => matches!(parts(condition), [Condition::Test(_)]),
+        _ => false,
+    }
+}
+
+/// The conditions that must all hold for one to hold.
+pub(super) fn parts(condition: &Condition) -> &[Condition] {
+    match condition {
+        Condition::All(parts) => parts,
+        other => std::slice::from_ref(other),
+    }
+}
+
+/// The test of the values that a `$ne` or a `$nin` excludes, if their keys show them.
+pub(super) fn excluded(condition: &Condition) -> Option<&Test> {
+    match condition {
+        Condition::Not(inner) => match parts(inner) {
+            [Condition::Test(test)] => is_list_of_keys(test).then_some(test),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// Whether a value that is not in an array passes exactly if it has one of some keys.
+fn is_list_of_keys(test: &Test) -> bool {
+    let is_key = |value: RawBsonRef<'_>| is_scalar(value) || value == RawBsonRef::Null;
+    match test {
+        Test::Equal(value) => is_key(value.as_raw_bson_ref()),
+        Test::In(list) => list.patterns().is_empty() && list.values().all(is_key),
+        _ => false,
     }
 }
 

@@ -4,7 +4,7 @@ use super::{Access, Plan, Ties};
 use crate::automatic::entries::{self, ARRAYS, OVERFLOW};
 use crate::catalog::Index;
 use crate::error::Result;
-use crate::filter::{Filter, Interval};
+use crate::filter::{Bounded, Filter, Interval};
 use crate::keys;
 use crate::kv::{Direction, Family, KeyRange, View, after_prefix};
 use crate::limits::{INDEX_KEY_BYTES_MAX, PLANNER_MERGE_RANGES_MAX, PLANNER_RANGES_MAX};
@@ -21,18 +21,23 @@ pub(super) struct Bounds {
     fixed: usize,
     /// The field after the points is limited to ranges.
     has_range: bool,
-    /// Any field may come from an array.
-    has_arrays: bool,
+    /// How the fields are bounded that the index does not know to have arrays.
+    how: Bounded,
 }
 
 impl Bounds {
     /// For an automatic index, these are the bounds of its regular entries.
     pub(super) fn of(index: &Index, filter: &Filter) -> Self {
-        let mut bounds = Self::after(keys::index_prefix(index.id), index, filter, false);
+        let mut bounds = Self::after(keys::index_prefix(index.id), index, filter, Bounded::Value);
         if let Some(last) = bounds.ranges.last_mut().filter(|_| index.is_automatic()) {
             last.end = std::mem::take(&mut last.end).min(entries::prefix(index, ARRAYS));
         }
         bounds
+    }
+
+    /// The bounds of a declared index, without the values that the filter excludes.
+    pub(super) fn with_negations(index: &Index, filter: &Filter) -> Self {
+        Self::after(keys::index_prefix(index.id), index, filter, Bounded::WithNegations)
     }
 
     /// The ranges of an index's irregular entries that may hold matches. Empty if it has no such entries.
@@ -41,19 +46,19 @@ impl Bounds {
         if !index.is_automatic() || !view.scan(Family::Index, &all, Direction::Forward).advance()? {
             return Ok(Vec::new());
         }
-        let mut ranges = Self::after(all.start, index, filter, true).ranges;
+        let mut ranges = Self::after(all.start, index, filter, Bounded::Array).ranges;
         ranges.push(entries::from_marker(index, OVERFLOW));
         Ok(ranges)
     }
 
     /// Whether each entry in the [irregular](Self::irregular) ranges of an automatic index belongs to a match.
     pub(super) fn is_irregular_exact(view: &dyn View, index: &Index, filter: &Filter) -> Result<bool> {
-        Ok(Self::after(entries::prefix(index, ARRAYS), index, filter, true).is_exact(index, filter)
+        Ok(Self::after(entries::prefix(index, ARRAYS), index, filter, Bounded::Array).is_exact(index, filter)
             && !view.scan(Family::Index, &entries::from_marker(index, OVERFLOW), Direction::Forward).advance()?)
     }
 
-    /// The bounds of the entries whose values follow `prefix`. With `has_arrays`, any field may come from an array.
-    fn after(prefix: Vec<u8>, index: &Index, filter: &Filter, has_arrays: bool) -> Self {
+    /// The bounds of the entries whose values follow `prefix`.
+    fn after(prefix: Vec<u8>, index: &Index, filter: &Filter, how: Bounded) -> Self {
         let mut prefixes = vec![prefix];
         let (mut points, mut fixed) = (0, 0);
         for position in 0..index.spec.fields.len() {
@@ -61,13 +66,13 @@ impl Bounds {
             if index.is_paired() && index.multikey[position] && index.multikey[..position].contains(&true) {
                 break;
             }
-            let intervals = intervals(index, position, filter, has_arrays);
+            let intervals = intervals(index, position, filter, how);
             // The size of the filter limits one list of intervals, but not a product of lists.
             if (position > 0 && is_too_large(&prefixes, &intervals)) || intervals.iter().any(Interval::is_all) {
                 break;
             }
             if !intervals.iter().all(|interval| interval.point) {
-                return Self { ranges: ranges(&prefixes, &intervals), points, fixed, has_range: true, has_arrays };
+                return Self { ranges: ranges(&prefixes, &intervals), points, fixed, has_range: true, how };
             }
             prefixes = extended(&prefixes, &intervals);
             points += 1;
@@ -76,7 +81,7 @@ impl Bounds {
             }
         }
         let ranges = prefixes.iter().map(|prefix| KeyRange::prefix(prefix));
-        Self { ranges: ranges.collect(), points, fixed, has_range: false, has_arrays }
+        Self { ranges: ranges.collect(), points, fixed, has_range: false, how }
     }
 
     /// The number of leading fields that the ranges limit.
@@ -87,11 +92,11 @@ impl Bounds {
     /// Whether each entry in the ranges belongs to a match.
     pub(super) fn is_exact(&self, index: &Index, filter: &Filter) -> bool {
         let fields = &index.spec.fields[..self.fields()];
-        let has_arrays = |path: &str| {
+        let bounded = |path: &str| {
             let position = fields.iter().position(|field| field.path == path)?;
-            Some(self.has_arrays || index.multikey[position])
+            Some(if index.multikey[position] { Bounded::Array } else { self.how })
         };
-        index.geo_field().is_none() && filter.is_exact_on(&has_arrays)
+        index.geo_field().is_none() && filter.is_exact_on(&bounded)
     }
 
     /// The cheapest way to read the ranges for `query`.
@@ -203,12 +208,15 @@ pub(super) fn covers(index: &Index, query: &Query) -> bool {
 }
 
 /// The keys that one field of an index has in all matches.
-pub(super) fn intervals(index: &Index, position: usize, filter: &Filter, has_arrays: bool) -> Vec<Interval> {
+pub(super) fn intervals(index: &Index, position: usize, filter: &Filter, how: Bounded) -> Vec<Interval> {
     let field = &index.spec.fields[position];
     if index.geo_field() == Some(position) {
         return filter.geo_constraints(&field.path);
     }
-    let intervals = filter.constraints(&field.path, has_arrays || index.multikey[position]);
+    let intervals = match (how, index.multikey[position]) {
+        (Bounded::WithNegations, false) => filter.constraints_with_negations(&field.path),
+        (_, is_multikey) => filter.constraints(&field.path, is_multikey || how == Bounded::Array),
+    };
     if field.descending { intervals.iter().rev().map(Interval::descending).collect() } else { intervals }
 }
 

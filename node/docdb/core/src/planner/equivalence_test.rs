@@ -63,13 +63,15 @@ impl Generator {
     fn condition(&mut self) -> Document {
         let path = self.one_of(&["g", "k", "k", "at", "tags", "tags", "items.x", "items.y"]);
         let (one, other) = (self.value(path), self.value(path));
-        match self.below(10) {
+        match self.below(13) {
             0 => doc! { path: { "$gte": one, "$lte": other } },
             1 => doc! { path: { "$gt": one } },
             2 => doc! { path: { "$all": [one, other] } },
             3 => doc! { "$or": [{ path: one }, { path: { "$lt": other } }] },
             4 => doc! { "$expr": { "$eq": [format!("${path}"), { "$literal": one }] } },
             5 | 6 => doc! { path: { "$in": [one, other] } },
+            7 => doc! { path: { "$ne": one } },
+            8 => doc! { path: { "$nin": [one, Bson::Null], "$ne": other } },
             _ => doc! { path: one },
         }
     }

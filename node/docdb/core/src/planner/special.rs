@@ -1,4 +1,4 @@
-//! Plans for particular query shapes: `$or`, `$text` and `$near`.
+//! Plans for particular query shapes: `$or`, `$text`, `$near` and counts with negations.
 
 use std::cmp::Reverse;
 
@@ -6,7 +6,7 @@ use super::bounds::{Bounds, extended, intervals, is_too_large};
 use super::{Access, Plan, automatic, holds_all_matches, id_access, usable, whole};
 use crate::catalog::Collection;
 use crate::error::{Error, ErrorCode, ErrorKind, Result};
-use crate::filter::Filter;
+use crate::filter::{Bounded, Filter};
 use crate::keys;
 use crate::kv::{Direction, Family, KeyRange, View};
 use crate::limits::{PLANNER_PROBE_KEYS_MAX, PLANNER_UNION_BRANCHES_MAX};
@@ -83,6 +83,15 @@ fn probe(view: &dyn View, ranges: &[KeyRange]) -> Result<u64> {
     Ok(keys)
 }
 
+/// A plan that counts by keys alone, also for `$ne`, `$nin` and null. Such conditions match most documents, so they
+/// would not help a query that fetches them.
+pub(super) fn count(collection: &Collection, query: &Query) -> Option<Plan> {
+    usable(collection, &query.filter).find_map(|(at, index)| {
+        let bounds = Bounds::with_negations(index, &query.filter);
+        (bounds.fields() > 0).then(|| bounds.plan(at, index, query)).filter(Plan::is_ideal)
+    })
+}
+
 /// The plan of a text search, which always uses the text index.
 pub(super) fn text(collection: &Collection, search: &Search, query: &Query) -> Result<Plan> {
     if query.filter.near().is_some() || query.filter.hint().is_some() {
@@ -104,7 +113,7 @@ pub(super) fn near(collection: &Collection, path: &str, query: &Query) -> Result
         }
         let mut prefixes = vec![keys::index_prefix(index.id)];
         for position in 0..field {
-            let intervals = intervals(index, position, &query.filter, false);
+            let intervals = intervals(index, position, &query.filter, Bounded::Value);
             if !intervals.iter().all(|interval| interval.point) || is_too_large(&prefixes, &intervals) {
                 continue 'indexes;
             }

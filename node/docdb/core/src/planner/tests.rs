@@ -138,6 +138,7 @@ fn lists_and_reports_examine_what_they_return() {
         (aggregate_op(&[unwind("$user", true), doc! { "$group": { "_id": "$user" } }, by_id()]), 20, 20),
         (count_op(&doc! { "items.sku": 3 }), 24, 0),
         (count_op(&doc! { "items.sku": { "$in": [3, 4, 53] } }), 72, 0),
+        (count_op(&doc! { "good": { "$nin": [3, null] } }), 1176, 0),
         (count_op(&doc! { "tags": 3 }), 171, 0),
         (of_goods(doc! { "localField": "_id", "foreignField": "items.sku", "pipeline": [count()] }), 120, 5),
         (of_goods(doc! { "let": { "id": "$_id" }, "pipeline": [same_good, sum] }), 120, 5),
