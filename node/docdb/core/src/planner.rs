@@ -191,12 +191,12 @@ fn candidates(snapshot: &Snapshot<'_>, collection: &Collection, query: &Query) -
             return Ok(vec![Plan::new(Access::Nothing, Some(Direction::Forward))]);
         }
         if bounds.fields() > 0 {
-            bounded.push((bounds.points, bounds.plan(at, index, query)));
+            bounded.push((bounds.points, &index.spec.fields[..bounds.fields()], bounds.plan(at, index, query)));
         } else if !query.is_count {
             unbounded.extend(Some(bounds.plan(at, index, query)).filter(Plan::streams));
         }
     }
-    let all = bounded.iter().map(|(_, plan)| plan).chain(&unbounded);
+    let all = bounded.iter().map(|(_, _, plan)| plan).chain(&unbounded);
     if let Some(ideal) = all.filter(|it| it.is_ideal()).max_by_key(|plan| plan.covered) {
         return Ok(vec![ideal.clone()]);
     }
@@ -205,18 +205,25 @@ fn candidates(snapshot: &Snapshot<'_>, collection: &Collection, query: &Query) -
     {
         return Ok(vec![plan]);
     }
+    // An index in the requested order reads a subset of what one with fewer of the same bounds would have to sort.
+    let ordered = bounded.iter().filter(|(_, _, plan)| plan.streams() && !plan.repeats);
+    let ordered: Vec<_> = ordered.map(|(_, fields, _)| *fields).collect();
+    bounded.retain(|(_, fields, plan)| {
+        let is_partial = plan.access.index().is_some_and(|at| collection.indexes[at].partial.is_some());
+        plan.streams() || is_partial || !ordered.iter().any(|longer| longer.starts_with(fields))
+    });
     let union = special::union(snapshot, collection, query, false)?;
-    if let ([(1.., only)], None) = (bounded.as_slice(), &union)
+    if let ([(1.., _, only)], None) = (bounded.as_slice(), &union)
         && only.streams()
         && by_id.access == whole(collection)
     {
         return Ok(vec![only.clone()]);
     }
     // A bounded index in the requested order reads a subset of what an unbounded one reads.
-    if bounded.iter().any(|(_, plan)| plan.streams()) {
+    if bounded.iter().any(|(_, _, plan)| plan.streams()) {
         unbounded.clear();
     }
-    let bounded = bounded.into_iter().map(|(_, plan)| plan);
+    let bounded = bounded.into_iter().map(|(_, _, plan)| plan);
     let indexed = bounded.chain(union).chain(unbounded);
     Ok(indexed.chain([by_id]).collect())
 }

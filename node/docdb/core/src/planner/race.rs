@@ -5,12 +5,13 @@
 //! by running it, and keeps its matches if it wins. Any other plan is measured by counting its keys. A bad plan is thus
 //! abandoned once it has cost about as much as the best one.
 
+use super::special::probe;
 use super::{Access, Plan, whole};
 use crate::catalog::{Collection, Index};
 use crate::error::{ErrorCode, Result};
 use crate::index_entries::entry_id;
 use crate::kv::{Cursor, Direction, Family};
-use crate::limits::{PLANNER_TRIAL_BYTES_MAX, PLANNER_TRIAL_MATCHES_MAX};
+use crate::limits::{PLANNER_PROBE_KEYS_MAX, PLANNER_TRIAL_BYTES_MAX, PLANNER_TRIAL_MATCHES_MAX};
 use crate::query::Query;
 use crate::read::Snapshot;
 use crate::scan::{Effort, GATHERED_ID_OVERHEAD_BYTES, Gathering, Progress, Scan, cursor};
@@ -26,6 +27,8 @@ const SORT_COST: u64 = 1;
 const PROHIBITIVE_COST: u64 = u64::MAX / 2;
 /// Entries that a candidate may read in its first turn. Later turns add a quarter of what it has read.
 const TURN_ENTRIES_MIN: u64 = 8;
+/// If a plan has only a few keys, little can be won against it. A trial of many keys then gets this fraction of its work.
+const HANDICAP: u64 = 8;
 
 struct Candidate<'a> {
     scan: Scan<'a>,
@@ -37,6 +40,8 @@ struct Candidate<'a> {
     first_ids: Option<(&'a Index, Gathering)>,
     /// `scan.plan.cost` is the cost of the whole plan.
     is_final: bool,
+    /// Multiplies its cost while it is not final.
+    handicap: u64,
 }
 
 pub(super) fn run<'a>(
@@ -48,12 +53,12 @@ pub(super) fn run<'a>(
     let documents = load_tally(snapshot.view, collection.id)?.documents;
     let mut candidates: Vec<_> =
         plans.into_iter().map(|plan| Candidate::new(snapshot, collection, plan, query, documents)).collect();
-    let mut planning = Effort::default();
+    let mut planning = Effort { keys_examined: handicap_long_trials(&mut candidates)?, ..Effort::default() };
     let mut failed = Vec::new();
     let winner = loop {
         let bound = |at: &usize| {
-            let plan = &candidates[*at].scan.plan;
-            plan.cost + plan.irregular.len() as u64 * FETCH_COST
+            let Candidate { scan: Scan { plan, .. }, is_final, handicap, .. } = &candidates[*at];
+            plan.cost * if *is_final { 1 } else { *handicap } + plan.irregular.len() as u64 * FETCH_COST
         };
         let at = (0..candidates.len()).min_by_key(bound).unwrap_or_default();
         if candidates[at].is_final || candidates.len() == 1 {
@@ -78,6 +83,29 @@ pub(super) fn run<'a>(
     }
     scan.planning = planning;
     Ok(scan)
+}
+
+/// Compares the indexes that would be tried by their first keys, which cost far less than documents. Returns the number
+/// of keys that it has read.
+fn handicap_long_trials(candidates: &mut [Candidate<'_>]) -> Result<u64> {
+    let is_trial = |it: &&mut Candidate<'_>| it.uncounted.is_none() && it.scan.plan.access.index().is_some();
+    let trials: Vec<_> = candidates.iter_mut().filter(is_trial).collect();
+    if trials.len() < 2 {
+        return Ok(0);
+    }
+    let mut sizes = Vec::with_capacity(trials.len());
+    for trial in &trials {
+        sizes.push(match &trial.scan.plan.access {
+            Access::Index { ranges, .. } | Access::Merge { ranges, .. } => probe(trial.scan.view, ranges)?,
+            _ => PLANNER_PROBE_KEYS_MAX,
+        });
+    }
+    if sizes.iter().any(|size| *size < PLANNER_PROBE_KEYS_MAX) {
+        for (trial, _) in trials.into_iter().zip(&sizes).filter(|(_, size)| **size == PLANNER_PROBE_KEYS_MAX) {
+            trial.handicap = HANDICAP;
+        }
+    }
+    Ok(sizes.iter().sum())
 }
 
 impl<'a> Candidate<'a> {
@@ -112,7 +140,14 @@ impl<'a> Candidate<'a> {
             }
             _ => None,
         };
-        Self { scan: Scan::new(snapshot, collection, plan, query), uncounted, counted: (0, 0), first_ids, is_final }
+        Self {
+            scan: Scan::new(snapshot, collection, plan, query),
+            uncounted,
+            counted: (0, 0),
+            first_ids,
+            is_final,
+            handicap: 1,
+        }
     }
 
     fn measure(&mut self, query: &Query, documents: u64) -> Result<()> {

@@ -74,7 +74,7 @@ fn best_for_branch(
 }
 
 /// Counts the keys in some ranges, up to a small limit.
-fn probe(view: &dyn View, ranges: &[KeyRange]) -> Result<u64> {
+pub(super) fn probe(view: &dyn View, ranges: &[KeyRange]) -> Result<u64> {
     let mut cursor = cursor::ranges(view, Family::Index, ranges, Direction::Forward);
     let mut keys = 0;
     while keys < PLANNER_PROBE_KEYS_MAX && cursor.advance()? {

@@ -147,6 +147,11 @@ fn lists_and_reports_examine_what_they_return() {
         let (keys, documents) = (plan.get_i64("keysExamined").unwrap(), plan.get_i64("documentsExamined").unwrap());
         assert!(keys <= keys_max && documents <= documents_max, "{plan}");
     }
+    // The user has few orders, so the other index in this order gets one short trial.
+    db.index("good_at", &doc! { "good": 1, "at": 1 }, false, IndexOptions::default()).unwrap();
+    let filter = doc! { "user": "u1", "good": { "$in": (10..30).collect::<Vec<_>>() } };
+    let plan = db.explain(find_op(find(&filter, &doc! { "at": -1 }, 0, Some(100))));
+    assert!(plan.get_document("planning").unwrap().get_i64("documentsExamined").unwrap() <= 8, "{plan}");
     // The keys that the planner counts for an unsorted page are not read again.
     let plan = db.explain(find_op(find(&late, &doc! {}, 0, Some(10))));
     let planning = plan.get_document("planning").unwrap().get_i64("keysExamined").unwrap();
