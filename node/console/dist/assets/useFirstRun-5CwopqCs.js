@@ -1,0 +1,1 @@
+import{n}from"./rolldown-runtime-Dl_DZoUm.js";import{t}from"./react-bDgq_4lq.js";import{u as e}from"./call-DgXZII7g.js";var r=n(t(),1);function i(){let[n,t]=r.useState();return r.useEffect(()=>{e(`Operators/FirstRun`,{}).then(({waiting:n})=>t(n),()=>void 0)},[]),n}export{i as t};
