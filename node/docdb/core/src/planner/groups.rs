@@ -189,15 +189,16 @@ struct Groups<'a> {
 impl<'a> Groups<'a> {
     /// One for each index that proves the matches, and has only listed values before `path`. `is_grouped` says whether
     /// that field is part of the groups' key.
-    fn all(collection: &'a Collection, query: &Query, path: &str, is_grouped: bool) -> impl Iterator<Item = Self> {
-        let indexes = usable(collection, &query.filter).filter(move |_| !query.filter.selects_index());
-        indexes.filter_map(move |(at, _)| {
+    fn all(collection: &'a Collection, query: &Query, path: &str, is_grouped: bool) -> std::vec::IntoIter<Self> {
+        let indexes = usable(collection, &query.filter).filter(|_| !query.filter.selects_index());
+        let fitting = indexes.filter_map(|(at, _)| {
             let index = &collection.indexes[at];
             let position = index.spec.fields.iter().position(|field| field.path == path)?;
             let (bounds, fields) = (Bounds::of(index, &query.filter), position + usize::from(is_grouped));
             let fits = position <= bounds.points && bounds.is_exact(index, &query.filter);
             fits.then_some(Self { collection, at, index, bounds, fields, picked: Vec::new(), bytes: 0, keys: 0 })
-        })
+        });
+        fitting.collect::<Vec<_>>().into_iter()
     }
 
     fn plan(&self) -> Plan {
