@@ -131,6 +131,9 @@ pub(crate) fn database_options(shared: &RocksShared) -> Options {
     // Smaller writes than these delay requests by more than a second while an environment is moved.
     options.set_writable_file_max_buffer_size(256 << 10);
     options.set_compaction_readahead_size(256 << 10);
+    // Lets the kernel read ahead of ascending reads. New files are not in the page cache, and without this, fetching the
+    // documents of an index range would wait for the disk at every block. An isolated read still loads only its block.
+    options.set_advise_random_on_open(false);
     // One flush and one compaction at a time; more would only compete with the node's own work.
     options.set_max_background_jobs(2);
     options.set_max_open_files(OPEN_FILES_MAX);
