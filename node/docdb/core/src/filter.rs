@@ -5,6 +5,7 @@
 //! within one type. The filter also tells the planner what it implies for an index (`bounds`) and an
 //! upsert which fields it fixes (`equality`).
 
+mod anchors;
 mod bits;
 mod bounds;
 mod condition;

@@ -131,17 +131,19 @@ impl Compiled {
         Ok(place)
     }
 
-    /// A path and the encoded value that every match has there, by which changes can be filtered without matching.
-    /// `_id` before others, since it is the most selective.
-    pub(crate) fn anchor(&self) -> Option<(String, Vec<u8>)> {
+    /// Returns paths and encoded values of which every match has at least one, so that changes can be filtered without
+    /// matching. It prefers `_id`, and then the values that the fewest queries share, according to `sharers`.
+    pub(crate) fn anchors(&self, sharers: impl Fn(&str, &[u8]) -> usize) -> Result<Vec<(String, Vec<u8>)>> {
         use bson::RawBsonRef as B;
-        let mut plain = self.filter.equalities().into_iter().filter(|(_, value)| {
-            matches!(value, B::String(_) | B::Int32(_) | B::Int64(_) | B::Boolean(_) | B::ObjectId(_) | B::DateTime(_))
+        let anchors = self.filter.anchors(|path, value| {
+            let is_plain = matches!(
+                value,
+                B::String(_) | B::Int32(_) | B::Int64(_) | B::Boolean(_) | B::ObjectId(_) | B::DateTime(_)
+            );
+            let value = encoded(value).ok().filter(|_| is_plain)?;
+            Some(if path == "_id" { 0 } else { 1 + sharers(path, &value) })
         });
-        let first = plain.next()?;
-        let (path, value) =
-            if first.0 == "_id" { first } else { plain.find(|(path, _)| *path == "_id").unwrap_or(first) };
-        Some((path.to_owned(), encoded(value).ok()?))
+        anchors.into_iter().map(|(path, value)| Ok((path.to_owned(), encoded(value)?))).collect()
     }
 }
 
@@ -213,12 +215,18 @@ mod tests {
     }
 
     #[test]
-    fn the_anchor_is_the_id_where_there_is_one() {
-        let anchor = |filter| Compiled::new(query(filter)).unwrap().anchor().map(|(path, _)| path);
-        assert_eq!(anchor(rawdoc! { "room": "x", "_id": "a" }).as_deref(), Some("_id"));
-        assert_eq!(anchor(rawdoc! { "room": "x", "n": { "$gt": 1 } }).as_deref(), Some("room"));
+    fn every_match_has_one_of_the_anchors() {
+        let paths = |filter| {
+            let anchors = Compiled::new(query(filter)).unwrap().anchors(|_, _| 0).unwrap();
+            anchors.into_iter().map(|(path, _)| path).collect::<Vec<_>>().join(" ")
+        };
+        assert_eq!(paths(rawdoc! { "room": "x", "_id": "a" }), "_id");
+        assert_eq!(paths(rawdoc! { "room": "x", "n": { "$gt": 1 } }), "room");
+        assert_eq!(paths(rawdoc! { "$or": [{ "a": 1 }, { "b": { "$in": [1, 2] } }] }), "a b b");
         // Missing fields are null too, and have no value to be found by.
-        assert_eq!(anchor(rawdoc! { "room": null }), None);
-        assert_eq!(anchor(rawdoc! { "$or": [{ "a": 1 }, { "b": 1 }] }), None);
+        assert_eq!(paths(rawdoc! { "room": null }), "");
+        assert_eq!(paths(rawdoc! { "room": { "$in": ["x", null] } }), "");
+        assert_eq!(paths(rawdoc! { "$or": [{ "a": 1 }, { "b": { "$gt": 1 } }] }), "");
+        assert_eq!(paths(rawdoc! { "$nor": [{ "a": 1 }], "b": { "$nin": [1] } }), "");
     }
 }

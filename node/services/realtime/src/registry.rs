@@ -1,7 +1,7 @@
 //! An index of queries, so that each change is matched against only a few of them.
 //!
-//! Queries are indexed by environment and collection. Queries that require a field to equal a value, such as a chat room or
-//! an `_id`, are also indexed by that value. Only the remaining queries are matched against every change in the collection.
+//! Queries are indexed by environment and collection. Queries that require one of a few values, such as a chat room or
+//! an `_id`, are also indexed by those values. Only the remaining queries are matched against every change in the collection.
 
 use std::collections::HashMap;
 
@@ -25,7 +25,7 @@ pub(crate) struct Registry<T> {
 struct Entry<T> {
     value: T,
     collection: (String, String),
-    anchor: Option<(String, Vec<u8>)>,
+    anchors: Vec<(String, Vec<u8>)>,
 }
 
 #[derive(Debug, Default)]
@@ -69,32 +69,36 @@ impl<T> Registry<T> {
     pub(crate) fn insert(&mut self, query: &Compiled, value: T) -> Result<u64> {
         let number = self.next;
         let key = (query.query.env.clone(), query.query.collection.clone());
-        let anchor = query.anchor();
+        let anchors = query.anchors(|path, value| {
+            let anchored = self.collections.get(&key).and_then(|collection| collection.anchored.get(path));
+            anchored.and_then(|anchored| anchored.by_value.get(value)).map_or(0, Vec::len)
+        })?;
         let collection = self.collections.entry(key.clone()).or_default();
-        match &anchor {
-            None => collection.all.push(number),
-            Some((path, value)) => {
-                let anchored = match collection.anchored.entry(path.clone()) {
-                    std::collections::hash_map::Entry::Occupied(present) => present.into_mut(),
-                    std::collections::hash_map::Entry::Vacant(vacant) => {
-                        vacant.insert(Anchored { path: Path::parse(path)?, by_value: HashMap::new() })
-                    }
-                };
-                let numbers = anchored.by_value.entry(value.clone()).or_default();
-                numbers.push(number);
-            }
+        if anchors.is_empty() {
+            collection.all.push(number);
+        }
+        for (path, value) in &anchors {
+            let anchored = match collection.anchored.entry(path.clone()) {
+                std::collections::hash_map::Entry::Occupied(present) => present.into_mut(),
+                std::collections::hash_map::Entry::Vacant(vacant) => {
+                    vacant.insert(Anchored { path: Path::parse(path)?, by_value: HashMap::new() })
+                }
+            };
+            anchored.by_value.entry(value.clone()).or_default().push(number);
         }
         self.next += 1;
-        self.entries.insert(number, Entry { value, collection: key, anchor });
+        self.entries.insert(number, Entry { value, collection: key, anchors });
         Ok(number)
     }
 
     pub(crate) fn remove(&mut self, number: u64) -> Option<T> {
         let entry = self.entries.remove(&number)?;
         if let Some(collection) = self.collections.get_mut(&entry.collection) {
-            match &entry.anchor {
-                None => collection.all.retain(|other| *other != number),
-                Some((path, value)) => collection.remove_anchored(path, value, number),
+            if entry.anchors.is_empty() {
+                collection.all.retain(|other| *other != number);
+            }
+            for (path, value) in &entry.anchors {
+                collection.remove_anchored(path, value, number);
             }
             if collection.all.is_empty() && collection.anchored.is_empty() {
                 self.collections.remove(&entry.collection);
@@ -113,27 +117,17 @@ impl<T> Registry<T> {
             return Ok(Vec::new());
         };
         let mut numbers = collection.all.clone();
-        let images = [&change.before, &change.after];
-        if change.kind.is_of_collection() {
-            let anchored = collection.anchored.values();
-            numbers.extend(anchored.flat_map(|one| one.by_value.values().flatten()));
-            return Ok(numbers);
-        }
         for anchored in collection.anchored.values() {
-            let from = numbers.len();
-            for image in images.into_iter().flatten() {
+            if change.kind.is_of_collection() {
+                numbers.extend(anchored.by_value.values().flatten());
+                continue;
+            }
+            for image in [&change.before, &change.after].into_iter().flatten() {
                 anchored.find(image, &mut numbers)?;
             }
-            numbers[from..].sort_unstable();
-            let mut kept = from;
-            for at in from..numbers.len() {
-                if kept == from || numbers[kept - 1] != numbers[at] {
-                    numbers[kept] = numbers[at];
-                    kept += 1;
-                }
-            }
-            numbers.truncate(kept);
         }
+        numbers.sort_unstable();
+        numbers.dedup();
         Ok(numbers)
     }
 }
@@ -223,5 +217,30 @@ mod tests {
         }
         assert_eq!(met(&registry, Some(red_document), None), [0_u64; 0]);
         assert_eq!(met(&registry, None, Some(rawdoc! { "_id": 2, "room": "blue" })), [blue]);
+    }
+
+    #[test]
+    fn a_change_meets_few_of_many_queries_with_alternatives_or_a_common_value() {
+        let filters: [fn(i32) -> RawDocumentBuf; 3] = [
+            |user| rawdoc! { "$or": [{ "from": user }, { "open": true, "to": user }] },
+            |user| rawdoc! { "to": { "$in": [user, -1 - user] } },
+            |user| rawdoc! { "open": true, "to": user },
+        ];
+        for filter in filters {
+            let mut registry = Registry::default();
+            for user in 0..200 {
+                registry.insert(&compiled("c", filter(user)), ()).unwrap();
+            }
+            let message = rawdoc! { "_id": 1, "open": true, "from": 7, "to": 7 };
+            let mut met = registry.concerned(&change(Some(message.clone()), Some(message))).unwrap();
+            // The first query may be indexed by the common value, which nobody shared then.
+            met.retain(|number| *number != 0);
+            assert_eq!(met, [7]);
+            assert_eq!(registry.concerned(&change(None, None)).unwrap(), (0..200).collect::<Vec<u64>>());
+            for number in 0..200 {
+                registry.remove(number);
+            }
+            assert!(registry.collections.is_empty());
+        }
     }
 }
