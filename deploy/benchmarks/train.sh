@@ -30,4 +30,4 @@ export YUNBASE_BACKUP_REPO=$work/backups YUNBASE_BACKUP_PASSWORD=training
 
 say "queries"
 start_yunbase 1 auto_indexes=false
-node "$benchmarks/query-benchmark/train.js" "$yunbase" "$dev" "$work/dump"
+node "$benchmarks/query-benchmark/train.js" "$dev" "$work/dump"

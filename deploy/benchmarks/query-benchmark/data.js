@@ -1,4 +1,4 @@
-// The data: orders of 10,000 users in 200 shops over one year, with ids that grow with time.
+// The data of the profiled build's queries: orders of 10,000 users in 200 shops over one year, with ids that grow with time.
 'use strict';
 
 const fs = require('node:fs');
@@ -11,10 +11,12 @@ const DAY_MS = 86_400_000;
 const STATUSES = [...Array(14).fill('done'), 'paid', 'paid', 'sent', 'sent', 'new', 'cancelled'];
 const WORDS = 'amber birch cedar delta ember flint grove harbor island jasper lumen meadow ocean prairie quartz river'.split(' ');
 
-/** @type {Record<string, string[][]>} The ascending indexes of each collection. yunbase adds one on `_openid` itself. */
+/** @typedef {Record<string, Record<string, 1 | '2dsphere'>[]>} Indexes The keys of the indexes of each collection. */
+
+/** @type {Indexes} */
 const INDEXES = {
-  orders: [['status', 'createdAt'], ['shopId', 'createdAt'], ['createdAt'], ['userId'], ['orderNo']],
-  users: [['userId']],
+  orders: [{ status: 1, createdAt: 1 }, { shopId: 1, createdAt: 1 }, { createdAt: 1 }, { userId: 1 }, { orderNo: 1 }],
+  users: [{ userId: 1 }],
   shops: [],
 };
 
@@ -24,18 +26,22 @@ const day = (days) => new Date(Date.UTC(2024, 0, 1) + Math.floor(days * DAY_MS))
 /** @param {number} position */
 const orderNo = (position) => `NO${String(position).padStart(10, '0')}`;
 
+/** Returns a function that draws the same integers below its limits in every run. */
+function seededRandom() {
+  let state = 30;
+  return (/** @type {number} */ limit) => {
+    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
+    return Math.floor((state / 2 ** 32) * limit);
+  };
+}
+
 /**
  * Returns a function that makes the order at each position, when it is called with the positions in turn.
  * @param {number} count
  * @param {string} endUser The `_openid` of the user who owns five orders, spread over the year.
  */
 function orderMaker(count, endUser) {
-  let state = 30;
-  /** @param {number} limit */
-  const random = (limit) => {
-    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
-    return Math.floor((state / 2 ** 32) * limit);
-  };
+  const random = seededRandom();
   const word = () => WORDS[random(WORDS.length)];
   const owned = new Set(Array.from({ length: END_USER_ORDERS }, (_, n) => Math.floor(((n + 0.5) * count) / END_USER_ORDERS)));
   return (/** @type {number} */ position) => {
@@ -84,4 +90,4 @@ function writeDump(folder, orders, endUser) {
   writeBson(`${folder}/shops.bson`, SHOPS, (n) => ({ _id: n, name: `shop ${n}` }));
 }
 
-module.exports = { INDEXES, day, orderNo, writeBson, writeDump };
+module.exports = { INDEXES, day, orderNo, seededRandom, writeBson, writeDump };

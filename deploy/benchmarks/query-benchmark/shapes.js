@@ -1,23 +1,26 @@
-// The queries. All of them run on `orders`.
+// The queries that the profiled build trains on. Those of the suite `sweep` are kept out of its training.
 'use strict';
 
 const { day, orderNo } = require('./data');
 
 /**
  * @typedef {object} Query
- * @property {'find' | 'count' | 'aggregate' | 'update' | 'remove'} op
+ * @property {'find' | 'count' | 'aggregate' | 'insert' | 'update' | 'remove'} op
+ * @property {string} [collection] `orders` by default.
  * @property {object} [filter]
+ * @property {object} [projection]
  * @property {object} [sort]
  * @property {number} [skip]
  * @property {number} [limit]
  * @property {object[]} [pipeline]
  * @property {object} [update]
+ * @property {boolean} [multi] True by default.
+ * @property {object[]} [documents]
  * @property {boolean} [asEndUser] Sent by the end user, whom the default rule restricts to their own documents.
  *
  * @typedef {object} Shape
  * @property {string} name
  * @property {Query | ((round: number) => Query)} query
- * @property {(documents: any[]) => unknown} [comparable] The part of the answer that is defined, if not all of it is.
  */
 
 /** @type {(filter: object, options?: Partial<Query>) => Query} */
@@ -33,9 +36,6 @@ const asEndUser = (query) => ({ ...query, asEndUser: true });
 /** @type {(lookup: object) => Query} */
 const joined = (lookup) => aggregate({ $sort: { createdAt: -1 } }, { $limit: 20 }, { $lookup: { ...lookup, as: 'joined' } });
 
-/** @param {any[]} documents */
-const inAnyOrder = (documents) => new Map(documents.map((document) => [document._id, document]));
-
 /**
  * @param {number} orders
  * @returns {Shape[]}
@@ -46,7 +46,7 @@ function shapes(orders) {
   const doneInShop = { shopId: 7, status: 'done' };
   const dayInShanghai = { $dateToString: { date: '$createdAt', format: '%Y-%m-%d', timezone: 'Asia/Shanghai' } };
   return [
-    { name: 'an end user reads their own 5 orders', query: asEndUser(find({})), comparable: inAnyOrder },
+    { name: 'an end user reads their own 5 orders', query: asEndUser(find({})) },
     { name: 'an end user reads their orders, newest first', query: asEndUser(newest({})) },
     { name: 'an end user counts their orders', query: asEndUser(count({})) },
     { name: '`$or` of `userId` and `orderNo`, counted', query: count(userOrOrder) },
@@ -55,7 +55,6 @@ function shapes(orders) {
     {
       name: '`createdAt` from day 300, any 20',
       query: find({ createdAt: { $gte: day(300) } }),
-      comparable: (documents) => inAnyOrder(documents.filter((order) => order.createdAt >= day(300))).size,
     },
     { name: '`shopId` and `status`, counted', query: count(doneInShop) },
     { name: '`shopId` and `status`, newest 20', query: newest(doneInShop) },
@@ -63,8 +62,8 @@ function shapes(orders) {
     { name: 'count of `status $in` two', query: count({ status: { $in: ['paid', 'sent'] } }) },
     { name: '`shopId $in` three, newest 20', query: newest({ shopId: { $in: [7, 8, 9] } }) },
     { name: 'skip half, by `createdAt`', query: find({}, { sort: { createdAt: 1 }, skip: orders >> 1 }) },
-    { name: '`$sample` of 10', query: aggregate({ $sample: { size: 10 } }), comparable: (documents) => inAnyOrder(documents).size },
-    { name: '`$group` by `status` alone', query: aggregate({ $group: { _id: '$status' } }), comparable: inAnyOrder },
+    { name: '`$sample` of 10', query: aggregate({ $sample: { size: 10 } }) },
+    { name: '`$group` by `status` alone', query: aggregate({ $group: { _id: '$status' } }) },
     { name: 'count of all', query: count({}) },
     { name: 'count of one `status`', query: count({ status: 'paid' }) },
     { name: 'one `status`, newest 20', query: newest({ status: 'paid' }) },
@@ -75,14 +74,13 @@ function shapes(orders) {
     {
       name: 'prefix of `orderNo`',
       query: find({ orderNo: { $regex: `^${orderNo(orders >> 1).slice(0, -2)}` } }, { limit: 100 }),
-      comparable: inAnyOrder,
     },
     { name: '`note` contains a text, counted', query: count({ note: { $regex: 'cedar delta' } }) },
     { name: 'full scan, counted', query: count({ amount: { $lt: 1000 } }) },
     { name: 'full scan, 20 largest by `amount`', query: find({}, { sort: { amount: -1, _id: 1 } }) },
     { name: 'full scan for one `userName`, 20 largest by `amount`', query: find({ userName: 'user 42' }, { sort: { amount: -1, _id: 1 } }) },
-    { name: 'sum by `shopId`', query: aggregate({ $group: { _id: '$shopId', sum: { $sum: '$amount' } } }), comparable: inAnyOrder },
-    { name: 'sum by day in a time zone', query: aggregate({ $group: { _id: dayInShanghai, sum: { $sum: '$amount' } } }), comparable: inAnyOrder },
+    { name: 'sum by `shopId`', query: aggregate({ $group: { _id: '$shopId', sum: { $sum: '$amount' } } }) },
+    { name: 'sum by day in a time zone', query: aggregate({ $group: { _id: dayInShanghai, sum: { $sum: '$amount' } } }) },
     { name: '`$lookup` of 20 on `_id`', query: joined({ from: 'shops', localField: 'shopId', foreignField: '_id' }) },
     { name: '`$lookup` of 20 on an index', query: joined({ from: 'users', localField: 'userId', foreignField: 'userId' }) },
     {

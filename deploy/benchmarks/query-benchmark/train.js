@@ -1,7 +1,7 @@
-// Runs every shape on yunbase alone, for `../train.sh`. Usage: train.js PROGRAM DEV_FOLDER DUMP_FOLDER
+// Runs every shape on yunbase alone, for `../train.sh`. Usage: train.js DEV_FOLDER DUMP_FOLDER
 'use strict';
 
-const { writeDump } = require('./data');
+const { INDEXES, writeDump } = require('./data');
 const { shapes } = require('./shapes');
 const { Yunbase } = require('./yunbase');
 
@@ -9,11 +9,11 @@ const ORDERS = 20_000;
 const ROUNDS = 5;
 
 async function main() {
-  const [program, folder, dump] = process.argv.slice(2);
+  const [folder, dump] = process.argv.slice(2);
   const yunbase = new Yunbase(folder);
   await yunbase.signIn();
   writeDump(dump, ORDERS, yunbase.endUser.openid);
-  await yunbase.load(program, dump);
+  await yunbase.load(dump, INDEXES);
   for (const { query } of shapes(ORDERS)) {
     for (let round = 0; round < ROUNDS; round++) await yunbase.run(typeof query === 'function' ? query(round) : query);
   }

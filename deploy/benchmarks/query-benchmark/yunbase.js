@@ -6,7 +6,6 @@ const fs = require('node:fs');
 const http = require('node:http');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { promisify } = require('node:util');
-const { INDEXES } = require('./data');
 const { BSON } = require('./driver');
 
 /** @typedef {import('./shapes').Query} Query */
@@ -65,20 +64,53 @@ class Yunbase {
   }
 
   /**
-   * Creates the indexes first, which saves a scan of the collection for each.
-   * @param {string} program
-   * @param {string} dump
+   * Runs a command of the binary under test on this cluster, and returns its output.
+   * @param {string[]} words
    */
-  async load(program, dump) {
-    for (const [collection, indexes] of Object.entries(INDEXES)) {
+  async cli(...words) {
+    const { stdout } = await promisify(execFile)(String(process.env.YUNBASE_BIN), [...words, '--target', this.folder], { maxBuffer: Infinity });
+    return stdout;
+  }
+
+  /**
+   * @param {string} collection
+   * @param {string} file
+   */
+  importFile(collection, file) {
+    return this.cli('db', 'import', collection, file);
+  }
+
+  /**
+   * Uses the command, because one request could reach its time limit.
+   * @param {string} collection
+   * @param {object} update
+   */
+  updateAll(collection, update) {
+    return this.cli('db', 'update', collection, '{}', JSON.stringify(update), '--many', '--timeout', '600');
+  }
+
+  /**
+   * @param {string} collection
+   * @param {import('./data').Indexes[string]} keys
+   */
+  async createIndexes(collection, keys) {
+    for (const key of keys) {
+      const fields = Object.entries(key).map(([path, kind]) => ({ path, geo: kind === '2dsphere' }));
+      await this.execute({ createIndex: { collection, name: Object.entries(key).flat().join('_'), fields } });
+    }
+    await this.awaitIndexes(collection);
+  }
+
+  /**
+   * Creates the indexes first, which saves a scan of the collection for each.
+   * @param {string} dump
+   * @param {import('./data').Indexes} indexes
+   */
+  async load(dump, indexes) {
+    for (const [collection, keys] of Object.entries(indexes)) {
       await this.execute({ createCollection: { collection } });
-      for (const paths of indexes) {
-        const name = paths.map((path) => `${path}_1`).join('_');
-        await this.execute({ createIndex: { collection, name, fields: paths.map((path) => ({ path })) } });
-      }
-      await this.awaitIndexes(collection);
-      const file = `${dump}/${collection}.bson`;
-      await promisify(execFile)(program, ['db', 'import', collection, file, '--target', this.folder], { maxBuffer: Infinity });
+      await this.createIndexes(collection, keys);
+      await this.importFile(collection, `${dump}/${collection}.bson`);
       await this.awaitIndexes(collection);
     }
   }
@@ -101,9 +133,9 @@ class Yunbase {
    */
   async run(query) {
     if (query.asEndUser) return this.runAsEndUser(query);
-    const { found, counted, updated, removed } = await this.execute(operation(query));
+    const { found, counted, inserted, updated, removed } = await this.execute(operation(query));
     // The JSON form of a message omits zeros and empty lists.
-    return found ? (found.documents ?? []) : Number(counted?.count ?? updated?.modified ?? removed?.removed ?? 0);
+    return found ? (found.documents ?? []) : Number(counted?.count ?? inserted?.ids.length ?? updated?.modified ?? removed?.removed ?? 0);
   }
 
   /** @param {Query} query */
@@ -116,23 +148,24 @@ class Yunbase {
     return op === 'count' ? answer.total : answer.list;
   }
 
-  /**
-   * End users cannot explain a query, so the administrator explains it with the condition that the default rule adds.
-   * @param {Query} query
-   * @returns {Promise<number[]>} The keys and the documents examined.
-   */
-  async examined(query) {
-    const explained = query.asEndUser ? { ...query, filter: { ...query.filter, _openid: this.endUser.openid } } : query;
-    const [plan] = BSON.EJSON.deserialize((await this.execute({ explain: operation(explained) })).described.documents);
-    return [plan.keysExamined, plan.documentsExamined];
+  /** @param {Query} query */
+  async explain(query) {
+    return (await this.execute({ explain: operation(query) })).described.documents[0];
   }
 }
 
 /** @param {Query} query */
-function operation({ op, filter, sort, skip, limit, pipeline, update }) {
-  const members = { find: { filter, sort, skip, limit }, count: { filter }, aggregate: { pipeline }, update: { filter, update, multi: true }, remove: { filter, multi: true } };
+function operation({ op, collection = 'orders', filter, projection, sort, skip, limit, pipeline, update, multi = true, documents }) {
+  const members = {
+    find: { filter, projection, sort, skip, limit },
+    count: { filter },
+    aggregate: { pipeline },
+    insert: { documents },
+    update: { filter, update, multi },
+    remove: { filter, multi },
+  };
   const given = Object.entries(members[op]).filter(([, value]) => value !== undefined);
-  return { [op]: { collection: 'orders', ...Object.fromEntries(given) } };
+  return { [op]: { collection, ...Object.fromEntries(given) } };
 }
 
 exports.Yunbase = Yunbase;

@@ -8,7 +8,7 @@ const { hasSection, paragraphs, replaceSection } = require('./markdown');
 const { Results } = require('./results');
 const { summaryTable } = require('./summary');
 
-const SUITES = ['apps', 'http', 'stream', 'documents', 'files', 'functions', 'web', 'thumbnails', 'import', 'memory', 'move', 'deploy', 'pull', 'traces', 'undo', 'busy-day', 'years', 'grown-shop', 'faults'];
+const SUITES = ['apps', 'http', 'stream', 'documents', 'files', 'functions', 'web', 'thumbnails', 'import', 'memory', 'move', 'deploy', 'pull', 'traces', 'undo', 'busy-day', 'years', 'grown-shop', 'faults', 'sweep'];
 const CHART_FILE = 'benchmarks.svg';
 
 /** @type {(folder: string, suite: string) => import('./results').Report & {runs: import('./results').Run[]}} */

@@ -229,3 +229,25 @@ test('grown-shop relates each figure to its base in the same row', () => {
   for (const part of [/480 calls, 0 failed and 470 were timely/, /400 a second, 80% of the most.*generator took 10%/]) assert.match(printed, part);
   assert.doesNotMatch(printed, /NaN|undefined/);
 });
+
+test('the sweep counts a failed query, and keeps it and the tuned rows out of its mean', () => {
+  const query = (id, ours, theirs) => ({ name: 'query', orders: 1000, id, work: id, ours, theirs, first_ours: 9, first_theirs: 1 });
+  const { sweep } = require('../suites/sweep').report(new Results([
+    query('fast', 1, 32), query('slow', 8, 1), query('short', 4, 1), { name: 'query', orders: 1000, id: 'wrong', work: 'wrong', first_failure: 'different' },
+    { name: 'work', orders: 1000, work: 'tuned', ours: 1, theirs: 1000 },
+  ])).sections;
+  for (const line of ['| Wrong or failed | 1 |', "over MongoDB's | 1.00 |", 'first run of each | 9.00 |', "twice MongoDB's time | `slow` |", '`wrong`: wrong | failed |']) {
+    assert.ok(sweep.includes(line), line);
+  }
+  assert.doesNotMatch(sweep, /`fast`/);
+});
+
+test('the sweep accepts another order or choice only where the query leaves it open', async () => {
+  const { isCorrect } = require('../sweep/answers');
+  const [a, b, c] = [1, 2, 3].map((n) => ({ _id: n, n }));
+  const ask = async ({ filter }) => [a, b, c].filter(({ _id }) => filter.$and[1]._id.$in.includes(_id));
+  const check = (ours, sort) => isCorrect({ op: 'find', filter: {}, limit: 2, sort }, ours, [a, b], ask);
+  assert.equal(await check([c, a]), true);
+  assert.equal(await check([b, a], { n: 1 }), false);
+  for (const wrong of [[a], [a, a], [a, { ...b, n: 5 }], [a, { _id: 4, n: 4 }]]) assert.equal(await check(wrong), false, JSON.stringify(wrong));
+});
