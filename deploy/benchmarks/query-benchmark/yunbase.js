@@ -81,12 +81,12 @@ class Yunbase {
   }
 
   /**
-   * Uses the command, because one request could reach its time limit.
-   * @param {string} collection
-   * @param {object} update
+   * Updates or removes many documents with the command, because one request could reach its time limit.
+   * @param {Query} query
    */
-  updateAll(collection, update) {
-    return this.cli('db', 'update', collection, '{}', JSON.stringify(update), '--many', '--timeout', '600');
+  runBulk({ op, collection = 'orders', filter, update }) {
+    const documents = [filter, update].filter(Boolean).map((document) => BSON.EJSON.stringify(document));
+    return this.cli('db', ...(op === 'remove' ? ['delete', '--yes'] : [op]), collection, ...documents, '--many', '--timeout', '600');
   }
 
   /**

@@ -58,12 +58,9 @@ class MongoDb {
     }
   }
 
-  /**
-   * @param {string} collection
-   * @param {object} update
-   */
-  updateAll(collection, update) {
-    return this.run({ op: 'update', collection, filter: {}, update });
+  /** @param {import('../query-benchmark/shapes').Query} query */
+  runBulk(query) {
+    return this.run(query);
   }
 
   /** Writes a checkpoint, which would otherwise fall into a later measurement. */

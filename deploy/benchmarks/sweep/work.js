@@ -187,7 +187,7 @@ const WORK = {
   async update(sides) {
     await onBoth(sides, [...customerRows('updating all orders'), 'updating all orders: MiB written'], async (side) => {
       const [before, count] = [writtenMib(side), await side.run({ op: 'count', collection: 'orders', filter: {} })];
-      const figures = await besideCustomer(side, () => side.updateAll('orders', { $set: { currency: 'CNY' } }));
+      const figures = await besideCustomer(side, () => side.runBulk({ op: 'update', collection: 'orders', filter: {}, update: { $set: { currency: 'CNY' } } }));
       await settle(side);
       expectCount(await side.run({ op: 'count', collection: 'orders', filter: { currency: 'CNY' } }), count);
       return [...figures, writtenMib(side) - before];
@@ -200,7 +200,7 @@ const WORK = {
     // Earlier rows may have removed the first days.
     const [{ createdAt }] = await sides.mongodb.run(oldest);
     const filter = { createdAt: { $lt: new Date(+createdAt + +day(36.5) - +day(0)) } };
-    await onBoth(sides, customerRows('removing the oldest tenth'), (side) => besideCustomer(side, () => side.run({ op: 'remove', collection: 'orders', filter })));
+    await onBoth(sides, customerRows('removing the oldest tenth'), (side) => besideCustomer(side, () => side.runBulk({ op: 'remove', collection: 'orders', filter })));
     record('work', { orders: sides.orders, ...await measureShape(sides, ['the oldest 20 orders after that, ms', () => oldest]) });
   },
 
