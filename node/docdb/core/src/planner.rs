@@ -76,10 +76,10 @@ impl Access {
 /// The order of documents with equal sort keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Ties {
-    ById,
-    ByIdDescending,
+    IdAscending,
+    IdDescending,
     /// By further fields of an index.
-    ByOtherFields,
+    OtherFields,
 }
 
 /// How a query is executed.
@@ -119,7 +119,7 @@ impl Plan {
             covered: false,
             repeats: false,
             turns_ties: false,
-            ties: Ties::ById,
+            ties: Ties::IdAscending,
             irregular: Vec::new(),
             examined: 0,
             cost: 0,

@@ -46,7 +46,7 @@ pub(super) fn choose<'a>(
         None => own.into_iter().chain(declared.iter().cloned()).collect(),
     };
     let scan = best(snapshot, collection, plans, query)?;
-    if declared.iter().any(|plan| plan.ties != Ties::ById)
+    if declared.iter().any(|plan| plan.ties != Ties::IdAscending)
         && is_automatic(collection, &scan.plan)
         && may_have_ties(snapshot, &scan, query).unwrap_or(true)
     {

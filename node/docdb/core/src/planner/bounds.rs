@@ -107,9 +107,9 @@ impl Bounds {
             let direction = self.order(index, query, skipped)?;
             let ties = ties(&index.spec.fields[skipped..], direction, query);
             let is_allowed = match ties {
-                Ties::ById => true,
-                Ties::ByIdDescending => !index.is_automatic(),
-                Ties::ByOtherFields => !index.is_automatic() && !query.sort.is_stable(),
+                Ties::IdAscending => true,
+                Ties::IdDescending => !index.is_automatic(),
+                Ties::OtherFields => !index.is_automatic() && !query.sort.is_stable(),
             };
             is_allowed.then_some((direction, ties))
         };
@@ -127,14 +127,14 @@ impl Bounds {
             (None, merged) => (Access::Merge { at, ranges, fields }, merged),
             (in_turn, _) => (Access::Index { at, ranges }, in_turn),
         };
-        let ties = order.map_or(Ties::ById, |(_, ties)| ties);
-        let turns_ties = ties == Ties::ByIdDescending && query.sort.is_stable();
+        let ties = order.map_or(Ties::IdAscending, |(_, ties)| ties);
+        let turns_ties = ties == Ties::IdDescending && query.sort.is_stable();
         Plan {
             exact,
             covered: exact && !index.is_automatic() && !index.is_multikey() && covers(index, query),
             repeats,
             turns_ties,
-            ties: if turns_ties { Ties::ById } else { ties },
+            ties: if turns_ties { Ties::IdAscending } else { ties },
             ..Plan::new(access, order.map(|(direction, _)| direction))
         }
     }
@@ -191,10 +191,10 @@ impl Bounds {
 fn ties(fields: &[IndexField], direction: Direction, query: &Query) -> Ties {
     let is_sorted = |path: &str| query.sort.fields().iter().any(|it| it.path.as_str() == path);
     match direction {
-        _ if query.sort.is_empty() || is_sorted("_id") => Ties::ById,
-        _ if !fields.iter().all(|it| is_sorted(&it.path)) => Ties::ByOtherFields,
-        Direction::Forward => Ties::ById,
-        Direction::Backward => Ties::ByIdDescending,
+        _ if query.sort.is_empty() || is_sorted("_id") => Ties::IdAscending,
+        _ if !fields.iter().all(|it| is_sorted(&it.path)) => Ties::OtherFields,
+        Direction::Forward => Ties::IdAscending,
+        Direction::Backward => Ties::IdDescending,
     }
 }
 

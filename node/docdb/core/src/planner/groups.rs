@@ -55,8 +55,8 @@ pub(crate) fn ends<'a>(
     };
     let (sorted, ids) = match (query.sort.fields().split_last(), all.plan.ties) {
         (Some((last, rest)), _) if last.path.as_str() == "_id" => (rest, direction_of(last.descending)),
-        (_, Ties::ByOtherFields) => return Ok(None),
-        (_, ties) => (query.sort.fields(), direction_of(ties == Ties::ByIdDescending)),
+        (_, Ties::OtherFields) => return Ok(None),
+        (_, ties) => (query.sort.fields(), direction_of(ties == Ties::IdDescending)),
     };
     let following: Vec<_> = sorted.iter().filter(|it| it.path.as_str() != path).collect();
     let fitting =
