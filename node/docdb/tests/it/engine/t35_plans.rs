@@ -6,7 +6,7 @@ use yunbase_docdb::sort::Sort;
 use yunbase_docdb::{Budget, ErrorCode};
 
 use super::generate::Generator;
-use super::harness::{Db, find, memory, raw};
+use super::harness::{Db, find, memory, raw, rocks};
 
 fn query(filter: Document, sort: Document) -> FindOp {
     FindOp { filter: raw(&filter), sort: raw(&sort), ..FindOp::default() }
@@ -162,6 +162,37 @@ fn an_index_that_goes_on_with_the_id_gives_pages_of_what_is_equal() {
     let (found, _) = db.find_op("c", page).unwrap();
     let ids: Vec<i32> = found.iter().map(|d| d.get_i32("_id").unwrap()).collect();
     assert_eq!(ids, [277, 367, 457]);
+}
+
+/// The store in memory has no seek, and steps instead.
+#[test]
+fn seeks_past_groups_and_ties_agree_with_steps() {
+    let folder = tempfile::tempdir().unwrap();
+    let stores = [memory(), rocks(folder.path())];
+    let documents: Vec<_> = (0..480).map(|n| doc! { "_id": n, "g": n % 12, "k": n / 240 }).collect();
+    for db in &stores {
+        db.create("c");
+        db.index("c", &[("g", false), ("k", false)], false).unwrap();
+        db.index("c", &[("k", false)], false).unwrap();
+        db.insert("c", &documents).unwrap();
+        db.finish_builds();
+    }
+    // One range, a cursor for each range, and one cursor for many ranges.
+    for filter in [doc! {}, doc! { "g": { "$in": [2, 5] } }, doc! { "g": { "$in": (1..11).collect::<Vec<i32>>() } }] {
+        for sort in [doc! { "g": 1, "k": 1 }, doc! { "g": -1, "k": -1 }, doc! { "k": -1 }] {
+            let (first, sort) = (doc! { "$match": &filter }, doc! { "$sort": sort });
+            let group = |end: &str| doc! { "$group": { "_id": "$g", "id": { end: "$_id" } } };
+            for pipeline in [
+                vec![first.clone(), sort.clone(), group("$first")],
+                vec![first.clone(), sort.clone(), group("$last")],
+                vec![first, doc! { "$set": { "n": 1 } }, sort, doc! { "$limit": 500 }],
+            ] {
+                let op =
+                    Op::Aggregate { collection: "c".into(), pipeline: pipeline.iter().map(raw).collect(), seed: 0 };
+                assert_eq!(stores[0].read(&op).unwrap(), stores[1].read(&op).unwrap(), "{pipeline:?}");
+            }
+        }
+    }
 }
 
 #[test]
