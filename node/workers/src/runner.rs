@@ -336,7 +336,7 @@ impl Runner {
 
     /// Whether a version that `is_meant` accepts has calls in a long queue of shared workers that is moving.
     pub fn is_crowded(&self, is_meant: impl Fn(&Version) -> bool) -> bool {
-        self.shared.is_crowded(is_meant)
+        self.shared.is_crowded(is_meant, Instant::now())
     }
 
     /// What occupies most busy instances of a version that `is_meant` accepts, unless running calls do.

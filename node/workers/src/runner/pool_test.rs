@@ -260,6 +260,27 @@ async fn a_call_does_not_start_without_time_to_finish() {
 }
 
 #[tokio::test]
+async fn a_long_queue_of_a_shared_worker_is_crowded_for_its_functions_until_it_stalls() {
+    let kit = Kit::sharing(true, |options| options.limits.queue_max = 2048).await;
+    let source = "exports.main = () => new Promise((done) => setTimeout(done, 100_000));";
+    let slow = Arc::new(Version { concurrency: 200, ..kit.package("slow", &[("index.js", source)]) });
+    let began = Instant::now();
+    let is_crowded = |name: &str, now: Instant| kit.runner.shared.is_crowded(|version| version.id == name, now);
+    let start = || {
+        let (runner, version) = (kit.runner.clone(), slow.clone());
+        tokio::spawn(async move { runner.call(&version, invocation(&json!(0), "")).await });
+    };
+    (0..400).for_each(|_| start());
+    until(&kit, |facts| facts.waiting >= 200).await;
+    assert!(!is_crowded("slow", began));
+
+    (0..600).for_each(|_| start());
+    until(&kit, |facts| facts.waiting >= 800).await;
+    assert!(is_crowded("slow", began) && !is_crowded("other", began));
+    assert!(!is_crowded("slow", Instant::now() + Duration::from_secs(2)));
+}
+
+#[tokio::test]
 async fn a_function_at_its_capacity_sheds_only_its_own_calls_and_serves_an_urgent_one_first() {
     const COUNTS: &str = "let begun = 0;
     exports.main = async (ms) => {

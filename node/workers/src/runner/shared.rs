@@ -416,11 +416,11 @@ impl Shared {
         lanes.values_mut().find_map(|lane| lane.backlog.shed(&lane.waiting, function, is_served, forecast))
     }
 
-    pub(super) fn is_crowded(&self, is_meant: impl Fn(&Version) -> bool) -> bool {
+    pub(super) fn is_crowded(&self, is_meant: impl Fn(&Version) -> bool, now: Instant) -> bool {
         let state = self.state.lock();
         state.lanes.values().any(|lane| {
             lane.waiting.len() >= CROWDED_CALLS
-                && lane.oldest().is_some_and(|queued| queued.elapsed() < CROWDED_WAIT_MAX)
+                && lane.oldest().is_some_and(|queued| now < queued + CROWDED_WAIT_MAX)
                 && lane.waiting.iter().any(|entry| is_meant(&entry.version))
         })
     }
