@@ -101,7 +101,7 @@ mod tests {
         assert_eq!(deploy(root, "another", "x64", "/absent/npm").await, (live.clone(), true));
 
         fs::write(root.join("f/package.json"), r#"{"dependencies": {"a": "1"}}"#).unwrap();
-        let npm = stand_in(root, r#"mkdir -p node_modules/a; echo "$@" > node_modules/a/flags"#);
+        let npm = stand_in(root, "mkdir -p node_modules/a; echo 1 > node_modules/a/index.js");
         let (installed, _) = deploy(root, &live, "x64", &npm).await;
         assert_ne!(installed, live);
         assert_eq!(deploy(root, &installed, "x64", &npm).await, (installed.clone(), true));
@@ -114,6 +114,6 @@ mod tests {
         assert!(deploy(root, &installed, "x64", &npm).await.1);
         deploy(root, &installed, "x64", &npm).await;
         assert!(!deploy(root, &installed, "x64", &npm).await.1);
-        assert_ne!(deploy(root, &installed, "arm64", &npm).await.0, installed);
+        assert!(deploy(root, &installed, "arm64", &npm).await.1);
     }
 }
