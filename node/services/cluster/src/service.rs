@@ -113,6 +113,7 @@ fn status_of(failure: Failure) -> Status {
     match failure.known_code() {
         Some(ErrorCode::InvalidParam) => Status::invalid_argument(text),
         Some(ErrorCode::ObjectAlreadyExist) => Status::already_exists(text),
+        Some(ErrorCode::NameExists) => yunbase_net::status::status_of(failure, ""),
         Some(ErrorCode::ServerTimeout | ErrorCode::ResourceNotInitial | ErrorCode::ResourceInsufficient) => {
             Status::unavailable(text)
         }
