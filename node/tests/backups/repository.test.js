@@ -97,7 +97,7 @@ test('one collection is restored, and what it replaces can be brought back', asy
   assert.equal(await count('newer'), 0);
   await site.cli('db', 'collection', 'restore', 'orders', '--as', 'replaced');
   assert.equal(await count('replaced'), 10);
-  assert.match(await site.cli('audit', '--env', 'prod'), /only collection orders from prod/);
+  assert.match(await site.cli('audit'), /only collection orders from prod/);
 });
 
 test('a restore in place drops newer collections, and brings back neither a revoked key nor an older audit log', async () => {
