@@ -5,6 +5,9 @@ const { EventEmitter, once } = require('node:events');
 
 const WATCHES_PER_SOCKET = 200;
 const WAIT_MS = 30_000;
+/** The node closes a socket that stays silent. */
+const PING_MS = 10_000;
+const PING = JSON.stringify({ requestId: 'ping', msgType: 'PING', msgData: null });
 
 class Watches {
   /** @type {WebSocket[]} */
@@ -39,6 +42,8 @@ class Watches {
     };
     socket.onopen = () => socket.send(JSON.stringify({ requestId: 'login', msgType: 'LOGIN', msgData: { envId: env }, exMsgData: { signStr, secretVersion } }));
     await this.nextEvent('login');
+    const pings = setInterval(() => socket.send(PING), PING_MS).unref();
+    socket.onclose = () => clearInterval(pings);
   }
 
   /**
