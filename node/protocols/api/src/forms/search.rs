@@ -18,15 +18,25 @@ const PATH_BYTES_MAX: usize = 1024;
 /// For each word, the conditions that hold if a reference names a document whose label has it.
 pub(super) type Named = HashMap<String, Vec<Document>>;
 
+/// The ASCII character for a full-width one.
+fn narrow(character: char) -> char {
+    match character {
+        '！'..='～' => char::from_u32(u32::from(character) - 0xfee0).unwrap_or(character),
+        _ => character,
+    }
+}
+
+/// Finds the word as it was typed, or with its full-width characters in ASCII.
+fn pattern_of(word: &str) -> String {
+    let mut forms =
+        vec![regex_syntax::escape(word), regex_syntax::escape(&String::from_iter(word.chars().map(narrow)))];
+    forms.dedup();
+    forms.join("|")
+}
+
 /// Also reads full-width digits and thousands separators.
 fn number_of(word: &str) -> Option<Bson> {
-    let plain = word.chars().filter_map(|character| match character {
-        ',' | '，' => None,
-        '。' => Some('.'),
-        '！'..='～' => char::from_u32(u32::from(character) - 0xfee0),
-        _ => Some(character),
-    });
-    let text: String = plain.collect();
+    let text = String::from_iter(word.chars().map(narrow)).replace(',', "").replace('。', ".");
     let fraction = text.parse::<f64>().ok().filter(|number| number.is_finite());
     text.parse().ok().map(Bson::Int64).or(fraction.map(Bson::Double))
 }
@@ -39,7 +49,7 @@ fn is_text(field: &Field) -> bool {
 fn conditions(field: &Field, word: &str) -> Vec<Document> {
     let mut any = Vec::new();
     if is_text(field) {
-        any.push(doc! { &field.name: { "$regex": regex_syntax::escape(word), "$options": "i" } });
+        any.push(doc! { &field.name: { "$regex": pattern_of(word), "$options": "i" } });
     } else if field.kind != Kind::Number {
         return any;
     }
@@ -120,6 +130,10 @@ mod tests {
             doc! { "total": { "$in": ["1.5", 1.5] } },
         ];
         assert_eq!(of_paths(" 1.5 ", &["to.name"], &["total"]), Ok(doc! { "$and": [{ "$or": any }] }));
+        assert_eq!(
+            (pattern_of("１２．"), number_of("１，２３４。５")),
+            (r"１２．|12\.".to_owned(), Some(Bson::Double(1234.5)))
+        );
         for paths in [&[][..], &["$where"], &["a\0"], &["a"; FIELDS_MAX + 1]] {
             assert!(of_paths("a", paths, &[]).is_err(), "{paths:?}");
         }
