@@ -102,6 +102,8 @@ for (const format of ['excel', 'xlsx']) {
     await page.getByRole('dialog').getByRole('button', { name: 'Export' }).click();
     const name = (await saving).suggestedFilename();
     await (await saving).saveAs(info.outputPath(name));
+    const { entries = [] } = await call('Audit/ReadAudit', { env, action: 'data.export' });
+    expect(entries.filter((entry) => entry.target === collection)).toHaveLength(2);
     const commands = [
       `yunbase db import ${copy} ${name} --types owed:int ${target}`,
       `yunbase db export ${collection} -f cli.csv ${target}`,

@@ -7,6 +7,7 @@ import { notify } from '@/app/notify';
 import { i18next } from '@/i18n';
 import { toLine } from '@/values/text';
 import type { Control, Outcome } from '../tasks';
+import { noteMovement } from '../transfer/audit';
 import { LongText } from '../transfer/longText';
 import { reasonText } from './reasons';
 import { type Row, read, type Source } from './rows';
@@ -90,6 +91,7 @@ export async function importFile(source: Source, key: string | undefined, target
     if (merge) await call('Bulk/FinishMerge', merge, { repeatable: true });
     if (record) await call('Bulk/FinishImport', record, { repeatable: true });
   };
+  await noteMovement('IMPORT', target);
   try {
     await writeAll();
   } catch (error) {
@@ -97,6 +99,8 @@ export async function importFile(source: Source, key: string | undefined, target
       if (counts.written) notify(i18next.t('data:import.failed', counts));
       throw error;
     }
+  } finally {
+    await noteMovement('IMPORT', target, counts.written);
   }
   const text = i18next.t(counts.written < LARGE_IMPORT_DOCUMENTS ? 'data:import.done' : 'data:import.doneLarge', counts);
   if (!counts.rejected) return { text };

@@ -5,6 +5,7 @@ import { toLine } from '@/values/text';
 import { at, dateMs, decode } from '@/values/value';
 import type { Field } from '../fields';
 import type { Control } from '../tasks';
+import { noteMovement } from './audit';
 import { LongText } from './longText';
 import type { Problem } from './problem';
 import { checkSize, send } from './send';
@@ -36,12 +37,15 @@ async function readAll(
   write: (part: object[]) => unknown,
 ): Promise<number> {
   const limit = Math.ceil(Math.min(PART_BYTES / Math.max(averageBytes, 1), PART_MAX));
+  const place = { env: chosen.env, collection: chosen.find.collection };
+  await noteMovement('EXPORT', place);
   let documents = 0;
   for await (const part of walk(chosen, control.signal, { limit })) {
     await write(part);
     documents += part.length;
     if (!(await control.goesOn({ documents, share: total ? documents / total : undefined }))) break;
   }
+  await noteMovement('EXPORT', place, documents);
   return documents;
 }
 
