@@ -59,7 +59,7 @@ fn collections_are_found_and_computed_names_are_reported() {
 
 #[test]
 fn unsupported_features_are_reported_at_their_lines_after_the_edit() {
-    let function = "cloud.openapi.subscribeMessage.send(a)
+    let function = "cloud.openapi.subscribeMessage.send(a); cloud.openapi.cloudbase.addDelayedFunctionTask(a)
         cloud.openapi.templateMessage.send(a)
         cloud.openapi({appid}).security.mediaCheckAsync(a)
         cloud.openapi.ocr.id(a)
@@ -73,7 +73,7 @@ fn unsupported_features_are_reported_at_their_lines_after_the_edit() {
         ("cloudfunctions/f/index.js", function),
         (
             "cloudfunctions/f/config.json",
-            r#"{"permissions": {"openapi": ["subscribeMessage.send", "security.mediaCheckAsync", "ocr.id"]}}"#,
+            r#"{"permissions": {"openapi": ["subscribeMessage.send", "security.mediaCheckAsync", "ocr.id", "cloudbase.addDelayedFunctionTask"]}}"#,
         ),
         ("miniprogram_npm/bot/index.js", "db.collection(a)\nwx.cloud.extend.AI.a()\nwx.cloud.extend.AI.b()"),
     ]);

@@ -255,7 +255,7 @@ pub(super) fn openapi(callee: &Expression<'_>, report: &mut Reporter<'_>) -> Opt
             ),
             Task::Configure,
         ),
-        ["cloudbase", ..] => (
+        ["cloudbase", name, ..] if name != "addDelayedFunctionTask" => (
             text!(
                 "this method belongs to the vendor's cloud and has no equivalent in yunbase; remove the call",
                 "该方法为云开发专有，yunbase 没有对应功能；请删除该调用"
