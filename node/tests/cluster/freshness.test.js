@@ -5,7 +5,7 @@
 // For a request that is sent after a change was acknowledged:
 //
 // 1. No node serves a session that was signed out or revoked, or whose user was disabled or deleted (auth-and-rules.md, "End users").
-// 2. No node applies the earlier access rule (auth-and-rules.md, "Evaluation").
+// 2. No node applies the earlier access rule (auth-and-rules.md, "Rule expressions").
 // 3. No node returns the earlier document (architecture.md, "Guarantees to clients"). That includes a function that was already
 //    running, and reads after an outside server has answered it.
 // 4. The earlier version of a function, or a deleted one, does not run on the node that confirmed the change, and after 2 seconds on
