@@ -1,4 +1,4 @@
-//! Tests of the planner, and the simulation in `docs/operate/scaling.md`.
+//! Tests of the planner, and a simulation of the balancing of 100 nodes.
 
 use std::collections::BTreeSet;
 
