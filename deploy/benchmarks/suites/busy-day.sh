@@ -8,6 +8,22 @@
 #   call in a short run.
 # * The first run installs packages with npm. After --prepare, runs with the same YUNBASE_BENCH_DATA need no network. A run replaces
 #   the saved results with the rows that it measured.
+#
+#   deploy/benchmark busy-day --mode shared --nodes 1    # --mode processes turns shared_workers off
+#
+# Calls use keep-alive connections and are retried as by the Mini Program client. A p99 covers correct answers, with their retries. Here
+# and in `grown-shop`, a saved result lists its 50 slowest calls under `slowest`, with their functions and times.
+#
+# The function of rank k gets a share of the calls proportional to 1/k. It queries the caller's newest 20 orders unless the row says
+# otherwise; buyers use `runTransaction`. Half of the functions bring one of three older versions of `wx-server-sdk`, a sixth use axios
+# and moment, and three have a secret of their own.
+#
+# The peer is one `node:http` process on a replica set with as many members as the cluster has nodes. It uses majority reads, journaled
+# majority writes and a cache of 0.5 GiB. It does less than yunbase: it checks no session, quota or idempotency key, keeps no log and
+# loads neither axios nor moment, and its functions call each other directly.
+#
+# The restart row divides its calls among five restarts. Each part begins when `/readyz` answers 200, and MongoDB keeps running. It
+# omits the several seconds in which a node loads its functions.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

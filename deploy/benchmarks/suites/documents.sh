@@ -3,6 +3,9 @@
 # * One reader follows the feed while the clients insert 1 KiB each. Another then catches up with `--records` inserts.
 # * MongoDB receives journaled majority writes, snapshot reads in transactions, and unordered bulk writes.
 # * The clients share the cores with the servers, and the driver needs more CPU than the SDK. The table also has the servers' own.
+# * Both start with 20,000 documents. The upserts choose among twice as many ids.
+# * The feed's rate counts received changes, so the 64 inserting clients limit it. A latency runs from the start of the insert.
+#   `catch_up_per_s` measures the feed alone. The target is twice MongoDB's rate.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 # shellcheck source=deploy/benchmarks/replica-set.sh

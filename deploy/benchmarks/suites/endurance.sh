@@ -1,4 +1,31 @@
 # A shop on three nodes for hours, with backups, deploys and outages. Its books must balance, and its use of resources must not drift.
+#
+#   deploy/benchmark endurance --seconds 900 --orders 200000   # a rehearsal
+#   export YUNBASE_BENCH_DATA=~/bench-data                     # keeps the loaded cluster (4 GB) for later runs
+#   deploy/benchmark endurance --prepare                       # only loads it: allow 40 minutes on two cores
+#   deploy/benchmark endurance                                 # two hours; --rate and --functions set the load
+#
+# Three nodes with the app of `busy-day` hold the data of `years` and 200,000 users. The orders have no declared index, and the load
+# begins once their automatic index is ready. (A release without automatic indexes gets declared ones.) At a fixed rate, users also sign
+# in, order, pay through a stand-in for WeChat Pay, upload and watch. A timer cancels unpaid orders. Backups, drills, deploys, kills and
+# partitions recur. One node runs through the last three quarters without a kill, so that its leaks add up. The suite needs root for its
+# network namespace, and saves a report, a plot and the logs in `endurance` under `--out`.
+#
+# * Balance passes if stock, orders, payments and uploads agree with the stand-in and with what clients were told, in the cluster and
+#   in a restore into a new one.
+# * Service passes if no answer is wrong, at most 2% of the calls fail (0.1% outside outages), watches end up current, the timer keeps
+#   running, and expired data is removed. No node exits by itself, no drill finds a problem, and only outages interrupt deploys and
+#   drills.
+# * Drift passes if median memory, median descriptors and CPU time per call are at most 20% higher in the last quarter than in the
+#   second. A node's lowest disk use grows by at most 1.2 times the growth of live data, plus 64 MiB, and likewise its chunks with live
+#   files. Its Raft log only has to return below 512 MiB. A run of under an hour reports drift without failing.
+#
+# A drill yields to calls and prevents pruning, so the suite stops one that takes over 14 minutes. If none has finished, a complete one
+# must pass after the load.
+#
+# Deleted files, unreferenced chunks, backups and a TTL index get short retention times. `YUNBASE_TEST_RETENTION_S` limits those of the
+# change log, function logs, traces, outcomes of calls, payment records, thumbnails and packages to an eighth of the run. Sessions,
+# visits and the audit log keep theirs, and count as live data.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

@@ -4,6 +4,7 @@
 # a resource, at most 20 times a second. It fails if the median p99 of three rounds more than doubles. Both callers run in one
 # process. Two cases call continuously; they show the cost of any busy client, and are exempt. The first round includes the two
 # processes that start before crash loops are throttled.
+# --hostile runs without `shared_workers`.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

@@ -1,6 +1,38 @@
-# Requests of WeChat users over HTTP. docs/internals/benchmark-methods.md gives the method.
+# Requests of WeChat users over HTTP.
 # * The row `mongodb` compares reads and writes on three nodes with a MongoDB replica set.
 # * The other rows, together `requests`, compare five requests with a Node.js server on MongoDB, and with YUNBASE_PREVIOUS_BIN.
+#
+# In `deploy/benchmark http --only mongodb --orders 100000`, each user reads and writes her own 50 orders under the default rule. Below
+# 20,000 orders there are too few users, so the suite lifts `user.requests_per_minute` and `user.documents_per_day`.
+#
+# The primary of three MongoDB members receives majority reads and journaled majority writes. An order has about 450 bytes.
+# `--cache-mib N` gives both databases a cache of that size, and adds it to each node's memory budget.
+#
+#   deploy/benchmark http --only requests                                     # all rows below, on one and three nodes
+#   YUNBASE_PREVIOUS_BIN=old/yunbase deploy/benchmark http --only requests    # also another release
+#   deploy/benchmark http --only nested --nodes 1 --no-peer --rounds 1 --seconds 30 --no-save   # one row, for a profiler
+#
+# The peer is like that of `busy-day`, but checks a signed token (HS256).
+#
+# 1,000 users sign in through a stand-in for WeChat, and each has 50 orders with a declared index. The nodes run `yunbase serve`, with
+# the policy that the measured binary's own `init` writes. Each function call is the first numbered attempt of a new idempotency key.
+#
+# * `get`: A page reads one of the user's orders by its id. Load: 32 clients.
+# * `list`: A page reads her newest 20 orders. Load: 32 clients.
+# * `newest`: A function reads them. Load: 32 clients.
+# * `nested`: A function calls that function. The peer reads them directly. Load: 32 clients.
+# * `pay`: A function gets an order, updates it and adds a payment. Load: 32 clients.
+# * `steady-newest`, `steady-nested`: As `newest` and `nested`. Load: 5,000 calls (`--calls`) at 100 a second (`--rate`).
+#
+# * All systems stay up and take turns, round by round. Before each row, 32 clients warm each of them up for 10 s. Each measurement
+#   prints the ids of its processes.
+# * The peer's CPU time includes MongoDB's. The report divides the rate by the peer's, and the CPU time by the previous release's.
+# * Steady calls are divided among the rounds, and the percentiles cover them all.
+# * Every list must have exactly the right ids in the right order, and one in 100 is compared field by field. After `pay`, the stored
+#   payments and amounts must match the answers. Nothing is retried. A wrong answer counts as a failure, also in the warm-up, and any
+#   failure fails the suite.
+# * `--records` sets the number of orders, and with it that of the users. Too few users reach `user.requests_per_minute`, and their
+#   requests fail.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 # shellcheck source=deploy/benchmarks/replica-set.sh

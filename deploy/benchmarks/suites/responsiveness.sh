@@ -2,6 +2,7 @@
 # frame times, and the latency of a client while others send hostile queries. Run it on an idle machine.
 # The console must load within a second on a throttled CPU, and its tables must scroll without long frames. Two clients that send
 # the queries of node/tests/cluster/hostile.test.js may raise the p99 of a third at most threefold.
+# The policy settings `shared_workers` and `auto_indexes` are off.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

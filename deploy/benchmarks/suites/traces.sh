@@ -1,6 +1,7 @@
 # The functions of the suite `apps` on three nodes, with and without traces.
 # 32 clients call them, and the policy setting `traces` is switched between the measurements. Single rounds vary by more than traces
 # cost, so use --rounds 12 --warmup-seconds 2 and take the median.
+# The policy setting `shared_workers` is off.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

@@ -1,4 +1,11 @@
 # The bytes, requests and CPU time that a shop with years of data costs on one small node.
+#
+# `deploy/benchmark years --orders 200000` runs one node. It has orders of about 720 bytes with two indexes, and a picture of 1 kB for
+# every ten orders; 100 of the buyers sign in. Backups go to an S3 stand-in that counts requests.
+#
+# CPU time is the whole node's, at 200 queries a second. Users list their own orders under the default rule, and query by status under
+# `readonly`. That query finds the 5 orders that remain after 100,000 were paid, or 5 of a fresh status. Users view the picture through
+# an nginx cache. Times on the thin line are medians of 15 loads, during the backup of a 40 MiB video.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

@@ -1,4 +1,4 @@
-// The queries and updates of the sweep, by the public project whose shapes they have. docs/internals/benchmark-methods.md says how they
+// The queries and updates of the sweep, by the public project whose shapes they have. ../suites/sweep.sh says how they
 // were chosen. Do not remove or change one because it is slow.
 'use strict';
 
