@@ -1,4 +1,7 @@
 //! All disks return to snapshots, one of which is newer than the others. The others start first and begin another history.
+//!
+//! This fault undoes acknowledged writes, so it goes only with `bank`, whose total holds in either history but not in a
+//! mix.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -2,6 +2,9 @@
 //!
 //! Every node runs it and decides alone. The database ignores a request that another node has already made, and enforces the
 //! limits on the number of indexes.
+//!
+//! Indexes are never merged. The longest is built first, and a shorter one only if its queries are still wasteful. A
+//! node retires an index only after it has itself seen it idle for an hour, whatever the recorded times say.
 
 mod disk;
 mod usage;

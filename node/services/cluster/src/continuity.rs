@@ -3,6 +3,8 @@
 //! Disks can return to snapshots only while their nodes are stopped, and the data shows no trace of it afterwards. An acknowledged write
 //! is lost only if a majority returns. So each node checks at its start whether enough others have kept running, and otherwise records a
 //! break. A watch that began before the last break cannot resume by the number of its last event.
+//!
+//! All nodes must decide alike, because a whole result takes an event number that the change log does not have.
 
 use std::sync::Arc;
 use std::time::Instant;

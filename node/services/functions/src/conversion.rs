@@ -3,6 +3,10 @@
 //! Those releases protected payment callbacks by searching their source on each call. The conversion gives each such function a
 //! list once, in one conditional write that is audited, and changes no document of the environment. No user's call, new order or
 //! change of policy is admitted before it. An alert then asks the owner to confirm the lists.
+//!
+//! Only creation and conversion set the tag `compatibility=0.6`, so restored and undeleted environments take the same
+//! path. Nodes convert an environment as soon as it appears, while its logs still show who calls its functions. Notices
+//! do not wait for that, because a delivery ignores the list.
 
 mod lists;
 mod names;

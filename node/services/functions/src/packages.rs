@@ -1,6 +1,9 @@
 //! This node's cache of function packages. A package is fetched from the cluster's chunks on first use, verified,
 //! unpacked, and kept while it is being called. `cache` holds the unpacked packages, `source` reads packages for
 //! users and creates new ones, and `recent` finds packages with the same dependencies.
+//!
+//! Unpacking syncs nothing. A package that an earlier process unpacked is therefore checked against its digest before
+//! the first call, and fetched again if it differs.
 
 mod cache;
 mod recent;

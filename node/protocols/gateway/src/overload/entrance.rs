@@ -4,6 +4,9 @@
 //! Only a batch of requests starts in each round of the scheduler. Requests in progress therefore go first, and a backlog forms here,
 //! where it can be measured. Rounds are short while the threads have time, so nothing waits here for a slow function, a scan or an election.
 //! Calls also wait here while their shared workers are crowded, because here a request costs little more than its connection.
+//!
+//! A request's expected wait is the sum of length divided by rate over the queues on its way. Unlike a threshold that
+//! is adjusted in steps, this has no gain to tune, and an empty queue admits everyone.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::{Duration, Instant};

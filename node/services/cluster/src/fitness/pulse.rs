@@ -1,4 +1,6 @@
 //! Both sides of the peer service `Pulse`. A node of a release without it counts as responding, and reports nothing.
+//!
+//! Packet loss comes from TCP's counters and not from delays, which load causes too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

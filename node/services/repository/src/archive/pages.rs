@@ -6,6 +6,9 @@
 //!
 //! The objects below a patch still hold the versions that it replaces. A page is therefore stored whole at once if one of
 //! those names an erased user, and otherwise after at most 60 days.
+//!
+//! A hash for each document would save downloading the earlier page, but needs a second object for each page and would
+//! not notice a damaged one.
 
 use std::collections::{HashMap, HashSet};
 use std::ops::RangeInclusive;

@@ -1,4 +1,7 @@
 //! Keeps a ban in force when a restore goes back to before the banned user signed up.
+//!
+//! `_sys.bans` has an unkeyed hash of each identity of a user who was removed while disabled. A copy also gets the
+//! original's present bans, and a new cluster those at the end of the timeline.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,7 @@
 //! Writes documents and their chunks to the restore area of a cluster.
+//!
+//! Restored documents are not written to the change log. They would double the data written, and push out the changes
+//! that watches and backups need.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};

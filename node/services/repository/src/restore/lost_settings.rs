@@ -2,6 +2,9 @@
 //!
 //! The table of state selects the collections. A document that the cluster has not changed since the divergence takes its last
 //! value in the lost timeline. The node changes the present first, and the restore then keeps it as usual.
+//!
+//! Documents are compared by `updated_at_ms`. A list of callers has no date, and always follows the lost timeline. A
+//! function that was changed after the divergence gives up only the secrets that a backup of the lost timeline has.
 
 use std::collections::HashSet;
 

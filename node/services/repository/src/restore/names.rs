@@ -1,4 +1,9 @@
 //! Says which aliases a restore adds, and where those lead that several environments have.
+//!
+//! Of several environments with one alias, the oldest record has precedence, unless `pinned_aliases` names one. Neither
+//! dates nor pins are backed up; instead, a backup lists the aliases that led elsewhere. A restore into another cluster
+//! pins such an alias to the environment that it led to, unless some environment there has it already. The order of the
+//! restores therefore does not matter.
 
 use std::collections::BTreeMap;
 

@@ -3,6 +3,10 @@
 //! The folder of all packages is there too, until one is assigned: then that one is mounted where the function is looked for, and
 //! the folder is taken away. Workers can so be started before anybody knows what for. A shared worker gets its packages one by
 //! one, at numbered places that cover that folder.
+//!
+//! The covered folder stays reachable only as the working directory of the sandbox's init, which mounts packages from
+//! it. That init therefore keeps its rights in the namespaces. It takes orders only from the node, and the worker has
+//! none of those rights.
 
 use std::fs;
 use std::io;

@@ -3,6 +3,7 @@
  * Compiles a function's `.ts` files to CommonJS as they are loaded, one by one, so that `__dirname` and `require` keep their meaning.
  * The compiler is the runtime's esbuild. It runs as a child inside the sandbox, takes about 10 ms for a file, and leaves nothing in the
  * worker's memory. It checks no types. Node.js itself only strips types: it has no enums, and would load these files as ES modules.
+ * oxc emits no CommonJS either, Sucrase drops namespaces, and TypeScript 6 or SWC would add a quarter of a second and 40 MiB to a worker.
  */
 const { spawnSync } = require('node:child_process');
 const { createHash } = require('node:crypto');
