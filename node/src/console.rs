@@ -1,14 +1,15 @@
 //! The console at `/console/`: a page that every node serves and that calls the JSON management API
 //! (`yunbase-json-api`).
 //!
-//! The page routes with the History API, so every path under `/console/` that is not a file returns the page. It is
-//! allowed to load only its own files and to connect only to cluster members. When it is loaded directly from a member, it
-//! receives the member list, so it keeps working if that node fails.
+//! The page routes with the History API, so every path under `/console/` that is neither a file nor part of the manual
+//! returns the page. It is allowed to load only its own files and to connect only to cluster members. When it is loaded
+//! directly from a member, it receives the member list, so it keeps working if that node fails.
 //!
 //! The console is not served on environment hosts (`demo.example.com`). The environment's static site and the pages
 //! returned by its functions would share its origin there and could steal the session of a console user.
 
 mod assets;
+mod manual;
 
 use std::sync::Arc;
 
@@ -20,6 +21,7 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::get;
 use yunbase_base::identity::random_id;
+use yunbase_manual::site::Route;
 use yunbase_net::head::{PublicUrl, Secure, env_of_host, host};
 use yunbase_net::member_origins::MemberOrigins;
 
@@ -28,6 +30,8 @@ use self::assets::{Assets, HASHED};
 const PAGE: &str = "index.html";
 const HOME: &str = "/console/";
 const PROXY_HEADERS: [&str; 3] = ["forwarded", "x-forwarded-for", "x-forwarded-proto"];
+/// A picture that is opened by itself is a document, too, and may do nothing.
+const FILE_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
 
 /// Stands for the page where `node/console` was not built before the binary.
 const NOT_BUILT: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>yunbase</title>\
@@ -90,12 +94,14 @@ async fn page(State(console): State<Arc<Console>>, request: Parts) -> Response {
 }
 
 async fn file_or_page(State(console): State<Arc<Console>>, Path(path): Path<String>, request: Parts) -> Response {
+    if let Some(route) = Route::of(&path) {
+        return manual::respond(route, &request).await;
+    }
     let headers = &request.headers;
     if path != PAGE
         && let Some(file) = console.assets.answer(&path, headers)
     {
-        // A picture that is opened by itself is a document, too, and may do nothing.
-        return guarded(file, "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'");
+        return guarded(file, FILE_POLICY);
     }
     // A page of another release asks for files that are no more. An environment may have the folder's name, though.
     let accepted = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
@@ -203,7 +209,13 @@ mod tests {
             assert_eq!((status, &headers["location"]), (307, &HeaderValue::from_static(HOME)));
         }
         let html = [("accept", "text/html,*/*;q=0.8"), ("host", "10.0.0.1:7600")];
-        for path in ["/console/", "/console/index.html", "/console/demo/files/a.png", "/console/assets/data"] {
+        for path in [
+            "/console/",
+            "/console/index.html",
+            "/console/demo/files/a.png",
+            "/console/assets/data",
+            "/console/manual/data",
+        ] {
             let (status, headers, body) = ask(path, &html).await;
             assert_eq!(
                 (status, &headers["content-type"]),
@@ -224,7 +236,7 @@ mod tests {
 
     #[tokio::test]
     async fn functions_at_a_host_of_their_own_have_no_console_beside_them() {
-        for path in ["/", "/console/", "/console/icon.svg"] {
+        for path in ["/", "/console/", "/console/icon.svg", "/console/manual/en/"] {
             let (status, _, body) = ask(path, &[("host", "demo.example.com:7600")]).await;
             assert_eq!(status, 404, "{path}");
             assert!(String::from_utf8(body.to_vec()).unwrap().contains("`demo`"));
@@ -239,6 +251,26 @@ mod tests {
         for request in [&proxied[..], &[("host", "api.example.com")]] {
             let response = format!("{:?}", ask(HOME, request).await);
             assert!(response.starts_with("(200") && !response.contains("10.0.0."), "{response}");
+        }
+    }
+
+    #[tokio::test]
+    async fn the_manual_is_served_under_the_policy_of_the_console() {
+        let (status, headers, _) = ask("/console/manual/", &[("accept-language", "zh-CN,zh;q=0.9")]).await;
+        assert_eq!(status, 307);
+        assert_eq!(headers["location"], "/console/manual/zh-CN/");
+
+        let (status, headers, body) = ask("/console/manual/en/search?q=%3Ci%3E+refund", &[]).await;
+        assert_eq!(status, 200);
+        assert_eq!(headers["content-type"], "text/html; charset=utf-8");
+        assert!(headers["content-security-policy"].to_str().unwrap().contains("script-src 'self';"));
+        let body = String::from_utf8(body.to_vec()).unwrap();
+        assert!(body.contains("<bdi>&lt;i&gt; refund</bdi>"), "{body}");
+
+        let (_, headers, _) = ask("/console/manual/static/manual.css", &[]).await;
+        assert_eq!(headers["content-type"], "text/css; charset=utf-8");
+        for path in ["/console/manual/en/nothing", "/console/manual/static/nothing.png"] {
+            assert_eq!(ask(path, &[]).await.0, 404, "{path}");
         }
     }
 

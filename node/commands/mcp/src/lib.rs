@@ -175,9 +175,9 @@ impl ServerHandler for Server {
         _: Option<PaginatedRequestParams>,
         _: RequestContext<RoleServer>,
     ) -> Result<ListResourcesResult, ErrorData> {
-        let pages = manual::PAGES.iter().map(|manual::Page { name, text, .. }| {
-            let title = text.lines().next().unwrap_or_default().trim_start_matches(['#', ' ']);
-            Resource::new(format!("{MANUAL}{name}"), *name).with_title(title).with_mime_type("text/markdown")
+        let pages = manual::pages().map(|page| {
+            let name = manual::short_name(page);
+            Resource::new(format!("{MANUAL}{name}"), name).with_title(page.title()).with_mime_type("text/markdown")
         });
         Ok(ListResourcesResult::with_all_items(pages.collect()))
     }

@@ -141,13 +141,13 @@ pub(crate) const TOOLS: &[Tool] = &[
         "search_manual",
         &[],
         "Return the sections of the manual that best match some words",
-        &[Parameter("words", Text, Position, "English keywords")],
+        &[Parameter("words", Text, Position, "Keywords in English or Chinese, or an error code")],
     ),
     reads(
         "read_manual",
         &[],
         "Return a page of the manual",
-        &[Parameter("page", Text, Position, "A name such as functions, queries or auth-and-rules")],
+        &[Parameter("page", Text, Position, "A name such as functions, auth-and-rules or zh-CN/payments")],
     ),
     writes(
         "change_documents",

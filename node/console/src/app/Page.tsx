@@ -1,4 +1,4 @@
-import { ChevronRight, Menu as MenuIcon } from 'lucide-react';
+import { ChevronRight, CircleHelp, Menu as MenuIcon } from 'lucide-react';
 import { type ReactNode, useEffect, useRef } from 'react';
 import { useTranslation } from 'react-i18next';
 import { IconButton } from '@/ui/Button';
@@ -6,7 +6,9 @@ import { classes } from '@/ui/classes';
 import { Text } from '@/ui/Text';
 import { openDrawer } from './drawer';
 import { Link } from './Link';
+import { GUIDES, manualUrl } from './manual';
 import styles from './Page.module.css';
+import type { PageId } from './pages';
 import { hasMoved, type Target, usePlace } from './place';
 
 export interface Crumb {
@@ -29,7 +31,7 @@ export interface PageProps {
 /** The frame of every page: title, trail, actions. */
 export function Page({ title, trail = [], actions, fills = false, children }: PageProps) {
   const { t } = useTranslation('shell');
-  const { env } = usePlace();
+  const { env, page } = usePlace();
   const heading = useRef<HTMLHeadingElement>(null);
 
   useEffect(() => {
@@ -60,6 +62,15 @@ export function Page({ title, trail = [], actions, fills = false, children }: Pa
           <h1 ref={heading} tabIndex={-1}>
             <Text>{title}</Text>
           </h1>
+          <a
+            className={styles.manual}
+            href={manualUrl(GUIDES[page as PageId])}
+            target="_blank"
+            rel="noreferrer"
+            title={t('manual')}
+          >
+            <CircleHelp />
+          </a>
         </nav>
         {actions && <div className={styles.actions}>{actions}</div>}
       </header>

@@ -3,6 +3,7 @@ import { CircleAlert, Info, type LucideIcon, RotateCw, TriangleAlert } from 'luc
 import type { ReactNode } from 'react';
 import { useTranslation } from 'react-i18next';
 import { ApiError } from '@/api/error';
+import { errorUrl } from '@/app/manual';
 import { Button } from './Button';
 import { CodeBlock, CopyButton } from './Copy';
 import { classes } from './classes';
@@ -61,7 +62,7 @@ export function ErrorNote({ error, onRetry, reword }: ErrorNoteProps) {
       <ErrorText error={error} reword={reword} />
       {(known?.reason || known?.requestId) && (
         <span className={styles.ids}>
-          {known.reason && <code>{known.reason}</code>}
+          {known.reason && <Reason reason={known.reason} />}
           {known.requestId && (
             <span className={styles.request}>
               {t('request')}
@@ -72,6 +73,17 @@ export function ErrorNote({ error, onRetry, reword }: ErrorNoteProps) {
         </span>
       )}
     </Note>
+  );
+}
+
+/** The name of an error, as a link if the manual explains it. */
+function Reason({ reason }: { reason: string }) {
+  const url = errorUrl(reason);
+  if (!url) return <code>{reason}</code>;
+  return (
+    <a className={styles.reason} href={url} target="_blank" rel="noreferrer">
+      <code>{reason}</code>
+    </a>
   );
 }
 

@@ -1,13 +1,14 @@
 import type { ReactNode } from 'react';
 import { useTranslation } from 'react-i18next';
 import { Logo } from '@/app/Logo';
+import { manualUrl } from '@/app/manual';
 import { language, setPreferences, usePreferences } from '@/app/preferences';
 import { Button } from '@/ui/Button';
 import styles from './Frame.module.css';
 
 /** What surrounds the pages before the console: sign-in, confirmation of a scan, first run. */
 export function Frame({ title, children, isWide = false }: { title: string; children: ReactNode; isWide?: boolean }) {
-  const { t } = useTranslation('enter');
+  const { t } = useTranslation(['enter', 'shell']);
   const isChinese = language(usePreferences()) === 'zh';
   return (
     <div className={styles.frame}>
@@ -25,7 +26,9 @@ export function Frame({ title, children, isWide = false }: { title: string; chil
         <h1>{title}</h1>
         {children}
       </main>
-      <footer className={styles.foot}>{t('foot', { node: location.host })}</footer>
+      <footer className={styles.foot}>
+        {t('foot', { node: location.host })} · <a href={manualUrl()}>{t('shell:manual')}</a>
+      </footer>
     </div>
   );
 }

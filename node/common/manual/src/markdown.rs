@@ -1,0 +1,160 @@
+//! Reads a page as GitHub does: as HTML for the site, and as sections of plain text for the search.
+//!
+//! The pages are part of the program, so their own HTML is trusted.
+
+use std::ops::Range;
+
+use maud::html;
+use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
+
+use crate::{Language, Page, links};
+
+/// A heading and what follows it, up to the next heading of any level.
+pub(crate) struct Section {
+    pub(crate) heading: String,
+    pub(crate) anchor: String,
+    /// Without markup and without the heading.
+    pub(crate) text: String,
+    /// Where the section stands in the Markdown.
+    pub(crate) range: Range<usize>,
+}
+
+/// The events of a page, without the line of links below its title, which the site's own header replaces.
+fn events(text: &str) -> Vec<(Event<'_>, Range<usize>)> {
+    let options = Options::ENABLE_TABLES | Options::ENABLE_STRIKETHROUGH | Options::ENABLE_FOOTNOTES;
+    let mut events: Vec<_> = Parser::new_ext(text, options).into_offset_iter().collect();
+    let start = events.iter().position(|(event, _)| matches!(event, Event::Start(Tag::Paragraph)));
+    let end = events.iter().position(|(event, _)| matches!(event, Event::End(TagEnd::Paragraph)));
+    if let (Some(start), Some(end)) = (start, end) {
+        let paragraph = text[events[start].1.clone()].trim();
+        if paragraph.split(" · ").all(|part| part.starts_with('[') && part.ends_with(".md)")) {
+            events.drain(start..=end);
+        }
+    }
+    events
+}
+
+pub(crate) fn sections(text: &str) -> Vec<Section> {
+    let mut sections: Vec<Section> = Vec::new();
+    let mut is_heading = false;
+    for (event, range) in events(text) {
+        if let Event::Start(Tag::Heading { .. }) = event {
+            if let Some(previous) = sections.last_mut() {
+                previous.range.end = range.start;
+            }
+            let range = range.start..text.len();
+            sections.push(Section { heading: String::new(), anchor: String::new(), text: String::new(), range });
+            is_heading = true;
+        }
+        let Some((section, earlier)) = sections.split_last_mut() else { continue };
+        match event {
+            Event::Text(text) | Event::Code(text) if is_heading => section.heading.push_str(&text),
+            Event::Text(text) | Event::Code(text) => section.text.push_str(&text),
+            Event::End(TagEnd::Heading(_)) => {
+                section.anchor = anchor(&section.heading, earlier);
+                is_heading = false;
+            }
+            Event::SoftBreak
+            | Event::HardBreak
+            | Event::Start(Tag::Paragraph | Tag::Item | Tag::TableCell | Tag::CodeBlock(_)) => section.text.push(' '),
+            _ => {}
+        }
+    }
+    sections
+}
+
+/// The anchor that GitHub gives to a heading.
+fn anchor(heading: &str, earlier: &[Section]) -> String {
+    let mut base = heading.to_lowercase().replace(' ', "-");
+    base.retain(|c| c.is_alphanumeric() || c == '-' || c == '_');
+    let (mut anchor, mut repeats) = (base.clone(), 0);
+    while earlier.iter().any(|section| section.anchor == anchor) {
+        repeats += 1;
+        anchor = format!("{base}-{repeats}");
+    }
+    anchor
+}
+
+/// The pages to which `page` links, in the order of the links.
+pub(crate) fn linked_pages(page: &Page) -> impl Iterator<Item = &'static Page> {
+    events(page.text).into_iter().filter_map(|(event, _)| match event {
+        Event::Start(Tag::Link { dest_url, .. }) => links::linked_page(page, &dest_url),
+        _ => None,
+    })
+}
+
+/// The HTML of `page`, with the links for a reader of `language`.
+pub(crate) fn to_html(page: &Page, language: Language) -> String {
+    let mut anchors = sections(page.text).into_iter().map(|section| section.anchor);
+    let address = |target: &str| links::rewrite(page, language, target);
+    let mut missing_file = None;
+    let events = events(page.text).into_iter().map(|(mut event, _)| {
+        match &mut event {
+            Event::Start(Tag::Heading { id, .. }) => *id = anchors.next().map(Into::into),
+            Event::Start(Tag::Link { dest_url, .. }) => match address(dest_url) {
+                Ok(address) => *dest_url = address.into(),
+                Err(path) => {
+                    missing_file = Some(path);
+                    return Event::Text("".into());
+                }
+            },
+            Event::End(TagEnd::Link) => {
+                if let Some(path) = missing_file.take() {
+                    let (before, after) = page.language.pick((" (", " in the source)"), ("（源码中的 ", "）"));
+                    return Event::InlineHtml(
+                        html! { small { (before) code { (path) } (after) } }.into_string().into(),
+                    );
+                }
+            }
+            Event::Start(Tag::Image { dest_url, .. }) => *dest_url = address(dest_url).unwrap_or_default().into(),
+            Event::Html(html) | Event::InlineHtml(html) => {
+                if let Some((before, rest)) = html.split_once("<img src=\"")
+                    && let Some((target, after)) = rest.split_once('"')
+                {
+                    *html = format!("{before}<img src=\"{}\"{after}", address(target).unwrap_or_default()).into();
+                }
+            }
+            _ => {}
+        }
+        event
+    });
+    let mut html = String::new();
+    pulldown_cmark::html::push_html(&mut html, events);
+    // The content security policy forbids the `style` attributes with which the renderer aligns columns.
+    ["left", "center", "right"].iter().fold(html, |html, side| {
+        html.replace(&format!(" style=\"text-align: {side}\">"), &format!(" class=\"{side}\">"))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn html_of(text: &'static str) -> String {
+        let page = Page { name: "guides/a", language: Language::English, source: "docs/guides/a.md", text };
+        to_html(&page, Language::English)
+    }
+
+    #[test]
+    fn headings_have_the_anchors_of_github() {
+        let text =
+            "# WeChat's `/tcb/` API\n## -502003\n```sh\n# no\n```\n## 重复退款？\n## [A_b](x.md)\n## A_b\n## A_b\n";
+        let anchors: Vec<_> = sections(text).into_iter().map(|section| section.anchor).collect();
+        assert_eq!(anchors, ["wechats-tcb-api", "-502003", "重复退款", "a_b", "a_b-1", "a_b-2"]);
+    }
+
+    #[test]
+    fn only_the_line_of_links_below_the_title_is_left_out() {
+        let html = html_of("# A\n\n[Documentation](../README.md) · [中文](../zh-CN/README.md)\n\nText.\n");
+        assert_eq!(html, "<h1 id=\"a\">A</h1>\n<p>Text.</p>\n");
+        assert!(html_of("# A\n\n[Files](files.md) are stored.\n").contains("are stored"));
+    }
+
+    #[test]
+    fn a_file_outside_the_manual_is_named_instead_of_linked() {
+        let html = html_of("See [the list](../../Cargo.toml) and [this](https://example.com/a#b).");
+        let expected = "<p>See the list<small> (<code>Cargo.toml</code> in the source)</small> and \
+            <a href=\"https://example.com/a#b\">this</a>.</p>\n";
+        assert_eq!(html, expected);
+    }
+}
