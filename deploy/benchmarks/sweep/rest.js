@@ -12,7 +12,7 @@ const { medianMs, record } = require('./measure');
 /** @typedef {import('../query-benchmark/yunbase').Yunbase} Yunbase */
 
 const [FUNCTIONS, FILES] = [12, 10_000];
-const [SETTLE_MS, IDLE_MS] = [2000, 8000];
+const [SETTLE_MS, IDLE_MS] = [10_000, 10_000];
 
 /**
  * Compares the commands with reading the size and time of each file.
