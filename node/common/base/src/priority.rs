@@ -1,7 +1,7 @@
 //! Per-thread priorities, so that long or large tasks yield the CPU to short ones.
 //!
 //! On Linux, a lowered thread has the policy `SCHED_BATCH` and a higher nice value. It never preempts another thread when it wakes, and
-//! keeps about a seventh of a core that a normal thread wants too. Under `SCHED_IDLE` it would get 0.3%, and so starve beside any busy
+//! keeps about a quarter of a core that a normal thread wants too. Under `SCHED_IDLE` it would get 0.3%, and so starve beside any busy
 //! program. It also asks for a long time slice, because from Linux 6.12 on a waking thread with a shorter one preempts it at once.
 //! An unprivileged process cannot raise a thread's priority again.
 
@@ -34,8 +34,8 @@ mod os {
     use std::io;
     use std::time::Duration;
 
-    /// It gives a weight of 172 against the 1,024 of a normal thread, and less than that of a function's worker.
-    const NICE_INCREMENT: i32 = 8;
+    /// It gives a weight of 335 against the 1,024 of a normal thread, and no more than that of a function's worker.
+    const NICE_INCREMENT: i32 = 5;
     const NICE_MAX: i32 = 19;
     /// Just above the kernel's longest default slice of 3 ms.
     const SLICE_NANOS: u64 = 3_100_000;
@@ -184,7 +184,7 @@ mod tests {
             Thread::current().yield_to_others();
             priority()
         });
-        assert_eq!(lowered.join().unwrap(), (libc::SCHED_BATCH, (normal.1 + 8).min(19)));
+        assert_eq!(lowered.join().unwrap(), (libc::SCHED_BATCH, (normal.1 + 5).min(19)));
         assert_eq!(priority(), normal);
     }
 
