@@ -1,1 +1,0 @@
-export{t as default}from"./HostNotes-6i0gak8E.js";

@@ -1,0 +1,1 @@
+export{t as default}from"./HostNotes-DZf5V0eO.js";
