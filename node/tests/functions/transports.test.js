@@ -62,7 +62,9 @@ for (const sdk of [...PROVIDED, ...OWN]) {
   test(`${sdk} gives the same results and errors over both transports`, async () => {
     const through = (transport) => call('cases', { sdk, transport, name: newName() }, { node: dev.http[0] });
     const [plain, direct] = [await through('http'), await through('direct')];
-    assert.deepEqual(direct.outcomes, plain.outcomes);
+    // A development node lists the collections that exist, and each run adds one.
+    const comparable = ({ outcomes }) => Object.entries(outcomes).map(([name, text]) => [name, text.replaceAll(/an existing one: [^"]*/g, '')]);
+    assert.deepEqual(comparable(direct), comparable(plain));
     assert.match(direct.outcomes.readsItsWrite, /value: 8\b/);
     assert.match(direct.outcomes.all, /2023-11-14T22:13:20\.123Z/);
     assert.match(direct.outcomes.otherEnvironment, /the key is for environment/);
