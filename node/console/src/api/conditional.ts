@@ -40,10 +40,9 @@ export function useConditionalCall<R extends Method>(read: R, request: Request<R
   return async (method, change, options) => {
     try {
       return await call(method, change, { ...options, condition: isNew ? IF_ABSENT : opened });
-    } catch (error) {
-      // The page must show what is in the way, or what has been saved after all.
+    } finally {
+      // The page must show what is in the way, and the next form needs the new revision.
       void queryClient.invalidateQueries({ queryKey: [read] });
-      throw error;
     }
   };
 }

@@ -53,7 +53,7 @@ export function SetPassword({ name, onClose }: { name: string; onClose: () => vo
   const rule = t('operators.passwordRule', { min: PASSWORD_CHARS_MIN });
   const send = useConditionalCall('Operators/ListOperators', {});
   const set = useChange(() => send('Operators/SetOperatorPassword', { name, password }), {
-    refreshes: ['Operators/ListOperatorSessions', 'Audit/ReadAudit'],
+    refreshes: ['Operators/ListOperators', 'Operators/ListOperatorSessions', 'Audit/ReadAudit'],
     onDone: () => notify(t('password.changed')),
     quiet: true,
   });
