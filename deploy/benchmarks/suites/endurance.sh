@@ -11,7 +11,7 @@
 # partitions recur. One node runs through the last three quarters without a kill, so that its leaks add up. The suite needs root for its
 # network namespace, and saves a report, a plot and the logs in `endurance` under `--out`.
 #
-# * Balance passes if stock, orders, payments and uploads agree with the stand-in and with what clients were told, in the cluster and
+# * Balance passes if stock, orders, payments and uploads agree with the stand-in and with the answers that clients got, in the cluster and
 #   in a restore into a new one.
 # * Service passes if no answer is wrong, at most 2% of the calls fail (0.1% outside outages), watches end up current, the timer keeps
 #   running, and expired data is removed. No node exits by itself, no drill finds a problem, and only outages interrupt deploys and

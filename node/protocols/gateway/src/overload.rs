@@ -95,7 +95,7 @@ struct Ticket {
     advice: OnceLock<Advice>,
 }
 
-/// What a refused client is told.
+/// The advice that a refusal carries.
 #[derive(Clone, Copy)]
 struct Advice {
     bottleneck: Bottleneck,
@@ -170,7 +170,7 @@ impl Control {
 
     fn is_held(&self, waiter: &Waiter) -> bool {
         let call = self.node.state.functions.as_ref().zip(waiter.callee.as_ref());
-        call.is_some_and(|(door, (env, function))| door.calls.is_crowded(env, function))
+        call.is_some_and(|(functions, (env, function))| functions.calls.is_crowded(env, function))
     }
 
     /// Starts a batch of requests in each round of the scheduler, until none waits.
