@@ -218,16 +218,14 @@ test('the home page lists a refusal in Chinese until it is fixed or hidden', asy
   await read(collection);
   await read(HOSTILE);
   await page.reload();
-  await expect(list.getByRole('listitem')).toContainText(['异常的名称']);
-  const cells = list.getByRole('region', { name: collection }).getByRole('cell');
-  await expect(cells).toHaveText([/get \{\}.*2 次/, '被拒绝', '被拒绝', '正常', '仅自己的', '正常']);
-  await expect(list).toContainText(
-    new RegExp(`所有用户可读，不可写。.*collections.${collection}.rules = "ADMINWRITE".*请保持关闭`),
-  );
-  await expect(list.getByRole('link', { name: '修改安全规则' })).toHaveAttribute('href', new RegExp(`${collection}/rules$`));
+  await expect(list).toContainText('异常的名称');
+  const noted = list.getByRole('group').filter({ hasText: collection });
+  await expect(noted.getByRole('listitem')).toContainText([/get \{\}被拒绝2 次/, `collections.${collection}.rules`]);
+  await expect(noted).not.toContainText('ADMINWRITE');
+  await expect(noted.getByRole('link', { name: '修改安全规则' })).toHaveAttribute('href', new RegExp(`${collection}/rules$`));
   await expectAccessible(page);
   await call('Data/Execute', { env, setAccess: { collection, access: { mode: 'READONLY' } } });
   await page.reload();
-  await expect(list.getByRole('listitem')).toHaveText([/异常的名称/]);
-  await expect(cells).toHaveCount(0);
+  await expect(list).toContainText('异常的名称');
+  await expect(noted).toHaveCount(0);
 });
