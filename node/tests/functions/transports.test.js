@@ -12,6 +12,7 @@ require('../clients/js/own-cluster')({ portOffset: 1300, env: { YUNBASE_FUNCTION
 const { call, cli, collection, db, dev, eventually, folderOf, install, newName, packages, pause, together } = require('./harness');
 const { newWechatUser } = require('./callers');
 const { listen } = require('./network-servers');
+const { until } = require('../lib/wait');
 
 /** The node provides the first two. Together they contain every release in `sdk.js`. */
 const PROVIDED = ['wx-server-sdk', '@cloudbase/node-sdk'];
@@ -157,20 +158,42 @@ test('concurrent calls in one worker keep their own identity across requests', a
   });
 });
 
-test('a query reflects a write that the function has just heard of, on every node', async () => {
+test('a query reflects a write that the function or its nested call has just heard of, on every node', async () => {
   const counters = await named([{ _id: 'c', n: 0 }]);
   let n = 0;
   const url = await outside(async (_, response) => {
     await counters.doc('c').update({ n: ++n });
     response.setHeader('connection', 'close').end(String(n));
   });
-  const code = async ({ name, url }) => {
+  const code = async ({ name, url, isNested }) => {
     const counter = db.collection(name).doc('c');
+    const hear = async (event) => Number(await (await fetch(event.url)).text());
     await counter.get();
-    const announced = Number(await (await fetch(url)).text());
+    const announced = isNested ? (await cloud.callFunction({ name: 'shared', data: { code: String(hear), url } })).result : await hear({ url });
     return (await counter.get()).data.n - announced;
   };
-  for (let round = 0; round < 30; round++) assert.equal(await run(code, { name: counters.name, url }), 0);
+  for (let round = 0; round < 60; round++) assert.equal(await run(code, { name: counters.name, url, isNested: round % 2 === 1 }), 0);
+});
+
+test('the queries of a call and of its nested calls share one read barrier', async () => {
+  const { name } = await named([{ _id: 'c' }]);
+  const code = async (event) => {
+    const read = async (given) => (await db.collection(given.name).doc('c').get()).data._id;
+    const first = await read(event);
+    const { result } = await cloud.callFunction({ name: 'shared', data: { code: String(read), name: event.name } });
+    return first + result + await read(event);
+  };
+  for (const node of dev.http) {
+    // Group 0 has no data of apps.
+    const barriers = async () => (await (await fetch(`${node}/metrics`)).text())
+      .matchAll(/group_reads_total\{group="[1-9]\d*"\} (\d+)/g).reduce((sum, [, count]) => sum + Number(count), 0);
+    // Background jobs and slow calls only add barriers.
+    await until(async () => {
+      const before = await barriers();
+      assert.equal(await run(code, { name }, { node }), 'ccc');
+      return await barriers() - before === 1;
+    }, { failOnError: true });
+  }
 });
 
 test('a revoked session is refused while the calls of a function are queued', async () => {

@@ -99,15 +99,16 @@ impl Activity {
         let mut state = self.0.lock();
         state.pause();
         state.awaited += 1;
-        let now = state.changed;
-        match state.sees_everything() {
-            true => state.informed.max(now.checked_sub(BACKDATE_MAX).unwrap_or(now)),
-            false => now,
-        }
+        state.last_news(state.changed)
     }
 
-    /// It is given the reply to a request.
-    pub(crate) fn replied(&self, is_read_only: bool, is_local: bool) {
+    /// The latest time at which it may have received news from outside. An answer can pass that news on to its caller.
+    pub(crate) fn informed(&self) -> Instant {
+        self.0.lock().last_news(Instant::now())
+    }
+
+    /// It is given the reply to a request, with news up to `informed`.
+    pub(crate) fn replied(&self, is_read_only: bool, informed: Instant) {
         let (mut state, now) = (self.0.lock(), Instant::now());
         state.awaited -= 1;
         state.computing_since.get_or_insert(now);
@@ -115,9 +116,7 @@ impl Activity {
             state.effects += 1;
             state.wrote = Some(now);
         }
-        if !is_local {
-            state.informed = now;
-        }
+        state.informed = state.informed.max(informed);
     }
 
     pub(crate) fn connected(self: &Arc<Self>, is_to_cluster: bool) -> Connection {
@@ -156,6 +155,13 @@ impl State {
         self.is_observed && self.connections == 0
     }
 
+    fn last_news(&self, now: Instant) -> Instant {
+        match self.sees_everything() {
+            true => self.informed.max(now.checked_sub(BACKDATE_MAX).unwrap_or(now)),
+            false => now,
+        }
+    }
+
     fn pause(&mut self) {
         self.changed = Instant::now();
         if let Some(since) = self.computing_since.take() {
@@ -190,7 +196,7 @@ mod tests {
     /// Whether a query that is sent now must reflect what was written before `moment`.
     fn covers(activity: &Activity, moment: Instant) -> bool {
         let since = activity.requested();
-        activity.replied(true, true);
+        activity.replied(true, since);
         since >= moment
     }
 
@@ -211,7 +217,7 @@ mod tests {
 
         activity.requested();
         let written = moment();
-        activity.replied(false, false);
+        activity.replied(false, written);
         assert!(covers(&activity, written));
 
         let connection = activity.connected(false);
@@ -227,12 +233,31 @@ mod tests {
     }
 
     #[test]
+    fn a_nested_call_passes_on_only_the_news_of_its_worker() {
+        let (caller, callee) = (Activity::new(true), Activity::new(true));
+        // Whether the caller's next query must reflect what is written during a call, in which the callee does `work`.
+        let call = |work: &dyn Fn()| {
+            callee.called(caller.requested());
+            let written = moment();
+            work();
+            caller.replied(true, callee.informed());
+            (covers(&caller, written), written)
+        };
+        let (is_covered, written) = call(&|| {});
+        assert!(!is_covered || written.elapsed() >= BACKDATE_MAX);
+        assert!(call(&|| callee.called(moment())).0);
+        assert!(call(&|| drop(callee.connected(false))).0);
+        let _open = callee.connected(false);
+        assert!(call(&|| {}).0);
+    }
+
+    #[test]
     fn writes_and_connections_count_as_effects() {
         let activity = Activity::new(true);
         let effects = || activity.counters().effects;
         for (is_read_only, expected) in [(true, 0), (false, 1)] {
             activity.requested();
-            activity.replied(is_read_only, false);
+            activity.replied(is_read_only, Instant::now());
             assert_eq!(effects(), Some(expected));
         }
         let connection = activity.connected(true);

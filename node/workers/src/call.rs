@@ -133,6 +133,8 @@ pub struct Observed {
     pub is_repeatable: bool,
     /// Its part of the time that the worker was not waiting.
     pub computed: Duration,
+    /// When its worker had last received news from outside, if a worker has answered it.
+    pub informed: Option<Instant>,
 }
 
 /// A call that the function has answered.

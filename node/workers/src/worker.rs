@@ -497,6 +497,7 @@ impl Worker {
         call.job.observed = Observed {
             is_repeatable: is_settled && result.is_ok() && before.effects.is_some() && before.effects == after.effects,
             computed: (after.computed - before.computed) / (calls.len() as u32 + 1),
+            informed: Some(self.activity().informed()),
         };
         // First free, then answered: who calls again at once finds this worker.
         let next = self.hold_or_free(id, place);

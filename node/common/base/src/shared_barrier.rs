@@ -19,8 +19,8 @@ tokio::task_local! {
 pub struct Reads {
     /// It wrote nothing.
     pub is_read_only: bool,
-    /// It also read only from this node's replica.
-    pub is_local: bool,
+    /// Its response reflects nothing later than this, except for what this node's replica contains.
+    pub informed: Instant,
 }
 
 /// Runs a request whose sender has learned nothing from outside since `since`, as if it had been sent then.
@@ -28,8 +28,12 @@ pub async fn backdated<F: Future>(since: Instant, request: F) -> (F::Output, Rea
     let observed = async {
         let output = request.await;
         let state = BACKDATED.with(|(_, state)| state.get());
-        let reads = Reads { is_read_only: state != State::Unshared, is_local: matches!(state, State::Passed(_)) };
-        (output, reads)
+        let informed = match state {
+            State::Passed(_) => since,
+            State::Called(informed) => informed,
+            State::Unshared | State::Shared => Instant::now(),
+        };
+        (output, Reads { is_read_only: state != State::Unshared, informed })
     };
     BACKDATED.scope((since, Cell::new(State::Unshared)), observed).await
 }
@@ -57,6 +61,8 @@ enum State {
     Unshared,
     Shared,
     Passed(GroupId),
+    /// See [`declare_read_only_call`].
+    Called(Instant),
 }
 
 /// Runs one request.
@@ -69,6 +75,11 @@ pub fn declare_read_only() {
     if STATE.try_with(Cell::get) == Ok(State::Unshared) {
         set(State::Shared);
     }
+}
+
+/// Declares that the current request has only called a function, which wrote nothing and last received news from outside at `informed`.
+pub fn declare_read_only_call(informed: Instant) {
+    set(State::Called(informed));
 }
 
 /// Whether the current request has passed a barrier on this node's replica of `group`.
@@ -85,6 +96,8 @@ pub fn pass(group: GroupId) {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     #[tokio::test]
@@ -105,7 +118,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_a_read_only_request_is_backdated() {
-        let since = Instant::now();
+        let began = Instant::now();
+        let since = began - Duration::from_secs(1);
         for (is_read_only, passes) in [(false, true), (true, false), (true, true)] {
             let request = async {
                 if is_read_only {
@@ -118,8 +132,16 @@ mod tests {
             };
             let (seen, reads) = backdated(since, scope(request)).await;
             assert_eq!(seen, is_read_only.then_some(since));
-            assert_eq!((reads.is_read_only, reads.is_local), (is_read_only, is_read_only && passes));
+            assert_eq!((reads.is_read_only, reads.informed < began), (is_read_only, is_read_only && passes));
         }
         assert_eq!(backdated_to(), None);
+    }
+
+    #[tokio::test]
+    async fn the_response_to_a_nested_call_is_as_recent_as_the_news_of_its_function() {
+        let informed = Instant::now() - Duration::from_secs(1);
+        let request = scope(async { declare_read_only_call(informed) });
+        let ((), reads) = backdated(informed - Duration::from_secs(1), request).await;
+        assert_eq!((reads.is_read_only, reads.informed), (true, informed));
     }
 }

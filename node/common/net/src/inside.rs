@@ -97,7 +97,7 @@ impl Gateway for Inside {
             let (Ok(response), reads) = served.await;
             // The whole body is in memory.
             let body = move || Some(to_bytes(response.into_body(), usize::MAX).now_or_never()?.ok()?.into());
-            Reply { body: Box::new(body), is_read_only: reads.is_read_only, is_local: reads.is_local }
+            Reply { body: Box::new(body), is_read_only: reads.is_read_only, informed: reads.informed }
         }))
     }
 

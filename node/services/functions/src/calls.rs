@@ -153,31 +153,31 @@ impl Calls {
         Ok(resolved)
     }
 
-    /// Also returns whether the call has changed nothing.
+    /// If the call has changed nothing, also returns when its function last received news from outside.
     async fn answer(
         &self,
         call: &FunctionCall,
         sender: Option<String>,
         arrival: &Arrival,
         parent: Parent,
-    ) -> (Result<FunctionAnswer, Failure>, bool) {
+    ) -> (Result<FunctionAnswer, Failure>, Option<Instant>) {
         let scope = scope_of(call);
         let resolved = match self.admit(&scope, call, sender).await {
             Ok(resolved) => Resolved { parent: arrival.parent_id.as_deref().map(word), ..resolved },
-            Err(failure) => return (Err(failure), false),
+            Err(failure) => return (Err(failure), None),
         };
         if call.once {
             // It has a fence of its own, so for the calling function it is an effect outside.
             if let Some(fence) = parent.fence
                 && let Err(failure) = fence.mark().await
             {
-                return (Err(failure), false);
+                return (Err(failure), None);
             }
-            return (self.run_once(&scope, call, &resolved, arrival).await, false);
+            return (self.run_once(&scope, call, &resolved, arrival).await, None);
         }
         let arrived = parent.informed.unwrap_or(arrival.at);
         let (outcome, observed) = self.run(call, &resolved, arrived, parent.fence.as_ref()).await;
-        (outcome, observed.is_repeatable)
+        (outcome, observed.informed.filter(|_| observed.is_repeatable))
     }
 
     /// Runs a call in its environment's turn.
@@ -553,10 +553,10 @@ impl CallFunctions for Calls {
         let (calls, is_whole_request) = (self.clone(), parent.informed.is_some());
         // Spawned, so that a started function finishes and is logged even if its caller disconnects.
         let running = tokio::spawn(async move {
-            let (outcome, is_read_only) = CALLER.scope(caller, calls.answer(&call, sender, &arrival, parent)).await;
+            let (outcome, informed) = CALLER.scope(caller, calls.answer(&call, sender, &arrival, parent)).await;
             span::record(calls.parts(), &call, arrival, &outcome);
             drop(work);
-            (outcome, is_read_only)
+            (outcome, informed)
         });
         Box::pin(async move {
             let _connected = connected;
@@ -568,13 +568,13 @@ impl CallFunctions for Calls {
                     failure = self.0.fences.until_cut_off(&scope) => return Err(failure),
                 },
             };
-            let (outcome, is_read_only) = ended.map_err(|error| {
+            let (outcome, informed) = ended.map_err(|error| {
                 let message = format!("the call was aborted: {error}");
                 Failure::new(ErrorCode::SysErr, message, Retry::SameSequence)
             })?;
-            if is_whole_request && is_read_only {
-                // The calling function can then be repeated too, and needs no stored outcome.
-                shared_barrier::declare_read_only();
+            if is_whole_request && let Some(informed) = informed {
+                // The calling function can then be repeated too, and needs neither a stored outcome nor a new barrier.
+                shared_barrier::declare_read_only_call(informed);
             }
             outcome
         })

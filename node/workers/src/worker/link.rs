@@ -143,10 +143,10 @@ impl Link {
     fn reply(&mut self, number: u32, reply: Option<Reply>) {
         self.recent.retain(|(other, _)| *other != number);
         let Some(reply) = reply else {
-            self.activity.replied(true, true);
+            self.activity.replied(true, Instant::now());
             return self.send(Request::Declined, number, b"", b"");
         };
-        self.activity.replied(reply.is_read_only, reply.is_local);
+        self.activity.replied(reply.is_read_only, reply.informed);
         match (reply.body)() {
             Some(body) if reply.is_read_only => self.send(Request::Reply, number, b"", &body),
             Some(body) => self.send(Request::ReplyAfterEffect, number, b"", &body),
@@ -157,7 +157,7 @@ impl Link {
 
 /// The reply to a request whose outcome is unknown.
 fn lost() -> Reply {
-    Reply { body: Box::new(|| None), is_read_only: false, is_local: false }
+    Reply { body: Box::new(|| None), is_read_only: false, informed: Instant::now() }
 }
 
 #[cfg(test)]
@@ -182,7 +182,7 @@ mod tests {
             Some(Box::pin(std::future::ready(Reply {
                 body: Box::new(move || Some(vec![0; bytes])),
                 is_read_only: true,
-                is_local: true,
+                informed: action.since,
             })))
         }
     }

@@ -383,6 +383,7 @@ impl Session<'_> {
         call.job.observed = Observed {
             is_repeatable: is_settled && result.is_ok(),
             computed: computed - std::mem::replace(&mut self.computed, computed),
+            informed: Some(self.worker.activity().informed()),
         };
         let is_held = |id| self.holds.version_of(id).is_some();
         self.worker.answered.make_room(is_held);

@@ -63,6 +63,6 @@ pub struct Reply {
     pub body: Box<dyn FnOnce() -> Option<Vec<u8>> + Send>,
     /// The action has changed nothing.
     pub is_read_only: bool,
-    /// The action has only read this node's replica, which later reads on this node never lag behind.
-    pub is_local: bool,
+    /// The body reflects nothing later than this, except for this node's replica, which later reads on this node never lag behind.
+    pub informed: Instant,
 }
