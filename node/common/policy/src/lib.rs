@@ -36,7 +36,7 @@ use yunbase_load::Shares;
 pub use self::requests::Enforced;
 pub use self::service::PolicyService;
 
-/// How often a node adds its daily usage to that of the cluster. Each active user costs up to three writes in this time.
+/// How often a node adds its daily usage to that of the cluster. Each active user changes up to four totals in this time.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
 /// An id that no rule or document names.
 const NEW_USER: &str = "new-user";

@@ -6,6 +6,7 @@
 //! | per day | the cluster's total | at the next save after this node has counted something |
 //! | stored | a measurement | at the next measurement |
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
@@ -31,7 +32,10 @@ const MINUTE_MS: i64 = 60_000;
 const DAY_MS: i64 = 24 * 60 * MINUTE_MS;
 /// How long a measurement of stored data is used.
 pub(crate) const MEASUREMENT_MS: i64 = 2_000;
+/// Environments whose usage is saved at the same time.
 const CONCURRENT_SAVES: usize = 16;
+/// Enough to share the cost of replication, and few enough that reads hardly wait for the commit to be applied.
+pub(crate) const TALLIES_PER_COMMIT: usize = 128;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Period {
@@ -59,7 +63,7 @@ impl Period {
 }
 
 /// One quota of one user or environment, in one period.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Key {
     pub(crate) env: String,
     /// Distinguishes environments that have had the same name.
@@ -79,6 +83,8 @@ struct Tally {
     /// Set aside for open requests. It is never saved, so it ends with the node.
     held: AtomicI64,
 }
+
+type Entry = (Arc<Key>, Arc<Tally>);
 
 /// What remains of one quota.
 pub(crate) struct Allowance {
@@ -259,19 +265,18 @@ impl Tallies {
     /// Adds this node's daily usage to the cluster's totals, and learns those totals.
     /// Returns one of the errors, if any.
     pub(crate) async fn save(&self) -> Option<String> {
-        let has_news = |tally: &Tally| tally.unsaved.load(Ordering::Relaxed) != 0;
-        let unsaved: Vec<_> = self
-            .daily
-            .iter()
-            .filter(|entry| has_news(&entry.1))
-            .filter(|(key, _)| key.env_created_at_ms == self.map.env_created_at_ms(&key.env))
-            .collect();
+        let mut unsaved: BTreeMap<String, Vec<Entry>> = BTreeMap::new();
+        for (key, tally) in self.daily.iter() {
+            let has_news = tally.unsaved.load(Ordering::Relaxed) != 0;
+            if has_news && key.env_created_at_ms == self.map.env_created_at_ms(&key.env) {
+                unsaved.entry(key.env.clone()).or_default().push((key, tally));
+            }
+        }
         let failed = &std::sync::OnceLock::new();
         let saves = futures::stream::iter(unsaved);
         saves
-            .for_each_concurrent(CONCURRENT_SAVES, |(key, tally)| async move {
-                if let Err(error) = self.save_one(&key, &tally).await {
-                    let env = &key.env;
+            .for_each_concurrent(CONCURRENT_SAVES, |(env, entries)| async move {
+                if let Err(error) = self.save_environment(entries).await {
                     failed.get_or_init(|| format!("failed to save quota usage of {env}: {error}"));
                 }
             })
@@ -279,21 +284,38 @@ impl Tallies {
         failed.get().cloned()
     }
 
-    async fn save_one(&self, key: &Key, tally: &Tally) -> Result<(), Failure> {
-        let day = (key.env.clone(), key.period);
-        if !self.pruned.contains_key(&day) {
-            usage::prune(&self.store, key).await?;
-            self.pruned.insert(day, ());
+    async fn save_environment(&self, mut entries: Vec<Entry>) -> Result<(), Failure> {
+        // Nodes that save at the same time then follow each other, instead of conflicting in every batch.
+        entries.sort_by(|(one, _), (other, _)| one.cmp(other));
+        let latest = entries.iter().max_by_key(|(key, _)| key.period);
+        if let Some((latest, _)) = latest {
+            let day = (latest.env.clone(), latest.period);
+            if !self.pruned.contains_key(&day) {
+                usage::prune(&self.store, latest).await?;
+                self.pruned.insert(day, ());
+            }
         }
-        let amount = tally.unsaved.swap(0, Ordering::Relaxed);
-        let total = usage::add(&self.store, key, amount).await.inspect_err(|failure| {
+        for batch in entries.chunks(TALLIES_PER_COMMIT) {
+            self.save_batch(batch).await?;
+        }
+        Ok(())
+    }
+
+    async fn save_batch(&self, batch: &[Entry]) -> Result<(), Failure> {
+        let amounts: Vec<(&Key, i64)> =
+            batch.iter().map(|(key, tally)| (&**key, tally.unsaved.swap(0, Ordering::Relaxed))).collect();
+        let totals = usage::add(&self.store, &amounts).await.inspect_err(|failure| {
             // If the outcome is unknown, counting too little is better than counting twice.
             if failure.retry != Retry::SameSequence {
-                tally.unsaved.fetch_add(amount, Ordering::Relaxed);
+                for ((_, tally), (_, amount)) in batch.iter().zip(&amounts) {
+                    tally.unsaved.fetch_add(*amount, Ordering::Relaxed);
+                }
             }
         })?;
-        let total = total.saturating_add(tally.unsaved.load(Ordering::Relaxed));
-        tally.used.fetch_max(total, Ordering::Relaxed);
+        for ((_, tally), total) in batch.iter().zip(totals) {
+            let total = total.saturating_add(tally.unsaved.load(Ordering::Relaxed));
+            tally.used.fetch_max(total, Ordering::Relaxed);
+        }
         Ok(())
     }
 }

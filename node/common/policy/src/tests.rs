@@ -1,10 +1,11 @@
 //! Tests of invoke rules and quotas, on an in-memory database.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
 use bson::rawdoc;
 use yunbase_base::admission::Admission as _;
-use yunbase_base::call::{Call, Caller, EndUser, Failure, LoginType, ReadLevel};
+use yunbase_base::call::{Call, CallFuture, Caller, EndUser, Failure, LoginType, ReadLevel};
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::functions::results::{EXPLICIT_BYTES, KeyKind, RUNS};
 use yunbase_base::policy::Preset;
@@ -227,6 +228,56 @@ async fn a_daily_quota_counts_what_was_stored_on_all_nodes_and_resets() {
     node.insert(user("ann"), "6").await.unwrap();
     node.enforcer.tallies.save().await;
     assert_eq!(fixture.documents(ENV, usage::USAGE).len(), 1);
+}
+
+/// Counts writes, and lets other tasks run after each request.
+struct Interleaved {
+    fixture: Arc<Fixture>,
+    writes: AtomicUsize,
+}
+
+impl Execute for Interleaved {
+    fn execute(&self, call: Call) -> CallFuture {
+        self.writes.fetch_add(usize::from(!call.op.is_read()), Ordering::Relaxed);
+        let outcome = self.fixture.execute(call);
+        Box::pin(async move {
+            tokio::task::yield_now().await;
+            outcome.await
+        })
+    }
+}
+
+#[tokio::test]
+async fn the_usage_of_many_users_is_saved_in_few_writes_and_exactly() {
+    const BATCHES: usize = 3;
+    let (setting, users) = ("user.calls_per_day", BATCHES * tallies::TALLIES_PER_COMMIT);
+    let (fixture, _) = node_with(Preset::Open, &[(setting, "4")]).await;
+    let database = Arc::new(Interleaved { fixture: fixture.clone(), writes: AtomicUsize::new(0) });
+    let nodes = [(); 3].map(|()| Enforcer::new(fixture.map(), database.clone(), fixture.clone(), TIMEOUT));
+    let calls: Vec<_> = (0..users).map(|n| function_call(user(&n.to_string()), Source::Call, "list")).collect();
+    let used = || -> Vec<i64> {
+        fixture.documents(ENV, usage::USAGE).iter().map(|total| total.get_i64("used").unwrap()).collect()
+    };
+
+    for node in &nodes {
+        for call in &calls {
+            node.admit_call(call, false).await.unwrap();
+        }
+    }
+    let saves = nodes.iter().map(|node| node.tallies.save());
+    assert_eq!(futures::future::join_all(saves).await, [None, None, None]);
+    assert_eq!(used(), vec![3; users]);
+
+    let node = Enforcer::new(fixture.map(), database.clone(), fixture.clone(), TIMEOUT);
+    for call in &calls {
+        node.admit_call(call, false).await.unwrap();
+    }
+    database.writes.store(0, Ordering::Relaxed);
+    assert_eq!(node.tallies.save().await, None);
+    // The other write removes the totals of earlier days.
+    assert_eq!(database.writes.load(Ordering::Relaxed), BATCHES + 1);
+    assert_eq!(used(), vec![4; users]);
+    assert_refused(node.admit_call(&calls[0], false).await, "EXCEED_REQUEST_LIMIT", setting);
 }
 
 #[tokio::test]

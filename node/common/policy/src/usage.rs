@@ -1,17 +1,22 @@
 //! Usage in the database: what an environment stores, and the daily totals of all nodes.
 
+use std::collections::HashMap;
+
 use bson::{Document, RawDocumentBuf, doc};
-use yunbase_base::call::{Failure, ReadLevel, is_system};
+use yunbase_base::call::{Failure, ReadLevel, Retry, is_system};
 use yunbase_base::collections::FILES;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::results::{EXPLICIT_BYTES, RUNS};
 use yunbase_base::policy::names;
-use yunbase_base::system_store::{Scope, SystemStore, is_missing, raw, unexpected};
-use yunbase_docdb_core::op::{Op, OpReply, UpdateOp};
+use yunbase_base::system_store::{Changes, Kept, Scope, SystemStore, raw, unexpected};
+use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 
 use crate::tallies::Key;
 
 /// Daily totals: `{_id: "DAY/SETTING/OPENID", used}`.
 pub(crate) const USAGE: &str = "_sys.usage";
+/// An attempt fails only if another node's succeeds, and each node changes a total once in a save.
+const ADD_ATTEMPTS_MAX: usize = 32;
 
 fn scope(key: &Key) -> Scope {
     Scope { env: key.env.clone(), request_id: "quota".to_owned() }
@@ -22,7 +27,7 @@ fn id_of(key: &Key) -> String {
     format!("{:08}/{}/{}", key.period, key.setting, key.user)
 }
 
-fn used_of(total: Option<RawDocumentBuf>) -> i64 {
+fn used_of(total: Option<&RawDocumentBuf>) -> i64 {
     total.map_or(0, |total| total.get_i64("used").unwrap_or(0))
 }
 
@@ -61,36 +66,42 @@ pub(crate) async fn results(store: &SystemStore, key: &Key) -> Result<i64, Failu
 pub(crate) async fn daily(store: &SystemStore, key: &Key) -> Result<i64, Failure> {
     let (scope, id) = (scope(key), id_of(key));
     let total = store.document(&scope, USAGE, &id, ReadLevel::Linearizable);
-    Ok(used_of(total.await?))
+    Ok(used_of(total.await?.as_ref()))
 }
 
-/// Adds to that total, and returns the sum.
-pub(crate) async fn add(store: &SystemStore, key: &Key, amount: i64) -> Result<i64, Failure> {
-    let (scope, id) = (scope(key), id_of(key));
-    let op = Op::Update {
-        collection: USAGE.to_owned(),
-        update: UpdateOp {
-            filter: raw(&doc! { "_id": &id })?,
-            update: raw(&doc! { "$inc": { "used": amount } })?,
-            upsert: true,
-            upsert_id: id.clone(),
-            return_document: true,
-            ..UpdateOp::default()
-        },
+/// Adds to several such totals of one environment in one commit, and returns the sums.
+pub(crate) async fn add(store: &SystemStore, amounts: &[(&Key, i64)]) -> Result<Vec<i64>, Failure> {
+    let Some((first, _)) = amounts.first() else {
+        return Ok(Vec::new());
     };
-    let reply = match store.run(&scope, op.clone()).await {
-        Err(failure) if is_missing(&failure) => {
-            // An insert creates the collection.
-            let first: Document = doc! { "_id": id, "used": 0_i64 };
-            store.insert(&scope, USAGE, &first).await?;
-            store.run(&scope, op).await?
+    let scope = scope(first);
+    let ids: Vec<String> = amounts.iter().map(|(key, _)| id_of(key)).collect();
+    let filter = raw(&doc! { "_id": { "$in": ids.clone() } })?;
+    for _ in 0..ADD_ATTEMPTS_MAX {
+        let find = FindOp { filter: filter.clone(), limit: Some(ids.len() as u64), ..FindOp::default() };
+        let (found, _) = store.find(&scope, USAGE, find, ReadLevel::Linearizable).await?;
+        let mut totals = HashMap::new();
+        for total in found {
+            let id = total.get_str("_id").unwrap_or_default().to_owned();
+            totals.insert(id, total);
         }
-        reply => reply?,
-    };
-    match reply {
-        OpReply::Updated { document, .. } => Ok(used_of(document)),
-        _ => Err(unexpected()),
+        let (mut changes, mut sums) = (Changes::default(), Vec::new());
+        for (id, (_, amount)) in ids.iter().zip(amounts) {
+            let total = totals.remove(id);
+            let sum = used_of(total.as_ref()).saturating_add(*amount);
+            match total {
+                Some(total) => changes.expect_id(USAGE, id, &Kept::<Document>::of(total)?),
+                None => changes.expect_none(USAGE, id),
+            }
+            changes.put(USAGE, id, &doc! { "_id": id, "used": sum })?;
+            sums.push(sum);
+        }
+        if store.commit(&scope, changes).await? {
+            return Ok(sums);
+        }
     }
+    let message = "other nodes keep changing the same totals; the next save includes this usage";
+    Err(Failure::new(ErrorCode::DatabaseTransactionConflict, message, Retry::Safe))
 }
 
 /// Removes the totals from before yesterday. A node whose clock is ahead must not remove those of today.
