@@ -9,7 +9,7 @@ const http = require('node:http');
 const path = require('node:path');
 
 require('../clients/js/own-cluster')({ portOffset: 1300, env: { YUNBASE_FUNCTIONS_ALLOWED_NETWORKS: '127.0.0.2/32' } });
-const { call, cli, collection, db, dev, eventually, folderOf, install, newName, packages, pause, together } = require('./harness');
+const { ANEW, call, cli, collection, db, dev, eventually, folderOf, install, newName, packages, pause, together } = require('./harness');
 const { newWechatUser } = require('./callers');
 const { listen } = require('./network-servers');
 const { until } = require('../lib/wait');
@@ -31,6 +31,18 @@ const named = async (documents) => (await collection(documents))();
 
 async function outside(handle) {
   return `http://127.0.0.2:${await listen(http.createServer(handle), '127.0.0.2')}`;
+}
+
+/** Repeats the request that `prepare` returns until it takes exactly one read barrier. Background jobs and slow calls only add some. */
+async function untilOneBarrier(node, prepare) {
+  // Group 0 has no data of apps.
+  const barriers = async () => (await (await fetch(`${node}/metrics`, { headers: ANEW })).text())
+    .matchAll(/group_reads_total\{group="[1-9]\d*"\} (\d+)/g).reduce((sum, [, count]) => sum + Number(count), 0);
+  await until(async () => {
+    const [request, before] = [await prepare(), await barriers()];
+    await request();
+    return await barriers() - before === 1;
+  }, { failOnError: true });
 }
 
 test.before(async () => {
@@ -184,16 +196,18 @@ test('the queries of a call and of its nested calls share one read barrier', asy
     return first + result + await read(event);
   };
   for (const node of dev.http) {
-    // Group 0 has no data of apps.
-    const barriers = async () => (await (await fetch(`${node}/metrics`)).text())
-      .matchAll(/group_reads_total\{group="[1-9]\d*"\} (\d+)/g).reduce((sum, [, count]) => sum + Number(count), 0);
-    // Background jobs and slow calls only add barriers.
-    await until(async () => {
-      const before = await barriers();
-      assert.equal(await run(code, { name }, { node }), 'ccc');
-      return await barriers() - before === 1;
-    }, { failOnError: true });
+    await untilOneBarrier(node, async () => async () => assert.equal(await run(code, { name }, { node }), 'ccc'));
   }
+});
+
+test("a user's first call loads her quota behind the barrier of her session check", async (t) => {
+  cli('policy', 'set', 'user.calls_per_day=1000000');
+  t.after(() => cli('policy', 'set', 'user.calls_per_day=unlimited'));
+  const [node] = dev.http;
+  await untilOneBarrier(node, async () => {
+    const { token } = await newWechatUser();
+    return () => run(() => 1, {}, { token, node });
+  });
 });
 
 test('a revoked session is refused while the calls of a function are queued', async () => {

@@ -38,6 +38,15 @@ pub async fn backdated<F: Future>(since: Instant, request: F) -> (F::Output, Rea
     BACKDATED.scope((since, Cell::new(State::Unshared)), observed).await
 }
 
+/// Runs a read that may rely on any barrier which began at `since` or later. It declares nothing about the request around it.
+pub async fn read_since<F: Future>(since: Instant, read: F) -> F::Output {
+    let read = scope(async {
+        declare_read_only();
+        read.await
+    });
+    backdated(since, read).await.0
+}
+
 /// When the current request counts as sent, if it is backdated and writes nothing.
 pub fn backdated_to() -> Option<Instant> {
     let since = |(since, state): &(Instant, Cell<State>)| (state.get() != State::Unshared).then_some(*since);
@@ -135,6 +144,13 @@ mod tests {
             assert_eq!((reads.is_read_only, reads.informed < began), (is_read_only, is_read_only && passes));
         }
         assert_eq!(backdated_to(), None);
+    }
+
+    #[tokio::test]
+    async fn a_backdated_read_does_not_make_its_request_read_only() {
+        let since = Instant::now();
+        let (seen, reads) = backdated(since, scope(read_since(since, async { backdated_to() }))).await;
+        assert_eq!((seen, reads.is_read_only), (Some(since), false));
     }
 
     #[tokio::test]

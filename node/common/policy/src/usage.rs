@@ -1,6 +1,7 @@
 //! Usage in the database: what an environment stores, and the daily totals of all nodes.
 
 use std::collections::HashMap;
+use std::time::Instant;
 
 use bson::{Document, RawDocumentBuf, doc};
 use yunbase_base::call::{Failure, ReadLevel, Retry, is_system};
@@ -8,6 +9,7 @@ use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::results::{EXPLICIT_BYTES, RUNS};
 use yunbase_base::policy::names;
+use yunbase_base::shared_barrier;
 use yunbase_base::system_store::{Changes, Kept, Scope, SystemStore, raw, unexpected};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 
@@ -65,8 +67,10 @@ pub(crate) async fn results(store: &SystemStore, key: &Key) -> Result<i64, Failu
 /// The cluster's total of a daily quota.
 pub(crate) async fn daily(store: &SystemStore, key: &Key) -> Result<i64, Failure> {
     let (scope, id) = (scope(key), id_of(key));
-    let total = store.document(&scope, USAGE, &id, ReadLevel::Linearizable);
-    Ok(used_of(total.await?.as_ref()))
+    let since = shared_barrier::sent_at().unwrap_or_else(Instant::now);
+    let read = Box::pin(store.document(&scope, USAGE, &id, ReadLevel::Linearizable));
+    let total = shared_barrier::read_since(since, read).await?;
+    Ok(used_of(total.as_ref()))
 }
 
 /// Adds to several such totals of one environment in one commit, and returns the sums.

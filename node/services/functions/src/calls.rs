@@ -7,6 +7,7 @@ mod refusals;
 mod slow;
 mod span;
 
+use std::pin::pin;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
@@ -162,7 +163,9 @@ impl Calls {
         parent: Parent,
     ) -> (Result<FunctionAnswer, Failure>, Option<Instant>) {
         let scope = scope_of(call);
-        let resolved = match self.admit(&scope, call, sender).await {
+        // A user's first call of the day loads her quota, behind the barrier of her session check.
+        let (admitted, _) = shared_barrier::backdated(arrival.at, pin!(self.admit(&scope, call, sender))).await;
+        let resolved = match admitted {
             Ok(resolved) => Resolved { parent: arrival.parent_id.as_deref().map(word), ..resolved },
             Err(failure) => return (Err(failure), None),
         };

@@ -254,14 +254,11 @@ impl CallFence {
 
     /// The call's record as of `since` or later.
     pub(crate) async fn record(&self, since: Instant) -> Result<Option<RunRecord>, Failure> {
-        let read = shared_barrier::scope(async {
-            shared_barrier::declare_read_only();
-            Box::pin(self.store.get::<RunRecord>(&self.scope, RUNS, &self.attempt.id)).await
-        });
-        let mut read = pin!(shared_barrier::backdated(since.into_std(), read));
+        let read = Box::pin(self.store.get::<RunRecord>(&self.scope, RUNS, &self.attempt.id));
+        let mut read = pin!(shared_barrier::read_since(since.into_std(), read));
         let mut waited = Duration::ZERO;
         loop {
-            if let Ok((found, _)) = timeout(POLL, &mut read).await {
+            if let Ok(found) = timeout(POLL, &mut read).await {
                 return Ok(found?.map(|found| found.record));
             }
             waited += POLL;

@@ -4,6 +4,7 @@
 //! Invoke rules and quotas come later, when the version that the call runs is known.
 
 use std::net::IpAddr;
+use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -59,11 +60,8 @@ async fn check_session(state: &GatewayState, caller: &Caller, callee: Callee<'_>
     if pause >= SESSION_PAUSE_MIN {
         tokio::time::sleep(pause.min(SESSION_PAUSE_MAX)).await;
     }
-    let check = shared_barrier::scope(async {
-        shared_barrier::declare_read_only();
-        state.check_session(caller, env, request_id, deadline).await
-    });
-    shared_barrier::backdated(arrival_of(state, deadline), check).await.0
+    let check = pin!(state.check_session(caller, env, request_id, deadline));
+    shared_barrier::read_since(arrival_of(state, deadline), check).await
 }
 
 impl<'a> Verified<'a> {
