@@ -46,9 +46,10 @@ test('a full queue refuses further calls, leaves room for other requests, and is
       body: JSON.stringify({ ...event, padding: 'x'.repeat(200_000) }),
     });
     assert.deepEqual([response.status, (await response.json()).code], [status, code]);
-    const advice = ['retry-after', 'x-yunbase-overload', 'access-control-allow-origin', 'connection'].map((name) => response.headers.get(name));
+    const advice = ['retry-after', 'access-control-allow-origin', 'connection'].map((name) => response.headers.get(name));
     // The node has served too little to grant a retry, except of a call that may have run.
-    assert.deepEqual(advice, [headers['x-yunbase-attempt'] ? '2' : '30', 'function=2', ORIGIN, null]);
+    assert.deepEqual(advice, [headers['x-yunbase-attempt'] ? '2' : '30', ORIGIN, null]);
+    assert.match(response.headers.get('x-yunbase-overload'), /^function=[24]$/);
   }
   await db().collection('flags').add({});
   await Promise.all(calls);

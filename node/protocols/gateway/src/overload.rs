@@ -30,7 +30,7 @@ use yunbase_net::limits::Limits;
 use yunbase_net::middleware::Next;
 
 use self::claim::{Claim, Protocol};
-use self::entrance::{Entrance, JUDGE_AGAIN_AFTER, Sender};
+use self::entrance::{Advice, Entrance, JUDGE_AGAIN_AFTER, Sender};
 pub(crate) use self::refusal::is_refusal;
 pub use self::refusal::{Refusals, refuse_unserved};
 use crate::GatewayState;
@@ -39,11 +39,8 @@ use crate::GatewayState;
 const RETRY_AFTER_S: &str = "2";
 /// That client does not retry after so long a pause.
 const RETRY_MUCH_LATER_S: &str = "30";
-/// Tells that client which of the user's calls to fail by itself, and for about how many seconds. The pause is short, because
-/// most users are refused when an overload begins, and the node would idle until they return.
+/// Tells that client which of the user's calls to fail by itself, and for about how many seconds.
 const OVERLOAD: &str = "x-yunbase-overload";
-const PAUSE_FOR_NODE: &str = "node=2";
-const PAUSE_FOR_FUNCTION: &str = "function=2";
 /// How often calls that are held for crowded workers are tried again.
 const HELD_PAUSE: Duration = Duration::from_millis(2);
 /// A round is repeated while this many tasks wait in the runtime's global queue, which has those that other threads have woken.
@@ -92,14 +89,15 @@ struct Ticket {
     /// Empty if unknown.
     env: String,
     /// Set by a refusal.
-    advice: OnceLock<Advice>,
+    advice: OnceLock<(Bottleneck, Advice)>,
 }
 
-/// The advice that a refusal carries.
+/// Why and when a request is refused.
 #[derive(Clone, Copy)]
-struct Advice {
+struct Verdict {
     bottleneck: Bottleneck,
-    may_retry: bool,
+    /// It was queued, and has been judged again.
+    has_waited: bool,
 }
 
 /// Counts a request until its response begins or its client disconnects.
@@ -121,7 +119,7 @@ pub(crate) fn admit_call(parts: &Parts, env: &str, function: &str) -> Result<(),
         return Ok(());
     };
     let judged = ticket.judge(env, Some(function));
-    judged.map_err(|bottleneck| ticket.refuse(parts, bottleneck, env, function))
+    judged.map_err(|verdict| ticket.refuse(parts, verdict, env, function))
 }
 
 impl Control {
@@ -138,7 +136,7 @@ impl Control {
         let ticket = Arc::new(self.clone().ticket(protocol, claim, function));
         let _entered = match ticket.enter(function).await {
             Ok(entered) => entered,
-            Err(bottleneck) => return Box::pin(ticket.refusal(&parts, body, bottleneck)).await,
+            Err(verdict) => return Box::pin(ticket.refusal(&parts, body, verdict)).await,
         };
         if !is_judged {
             parts.extensions.insert(ticket.clone());
@@ -215,22 +213,23 @@ async fn round() {
 }
 
 impl Ticket {
-    fn judge(&self, env: &str, function: Option<&str>) -> Result<(), Bottleneck> {
+    fn judge(&self, env: &str, function: Option<&str>) -> Result<(), Verdict> {
         let Control { node, entrance, .. } = &*self.control;
         let shed = |forecast| node.state.functions.as_ref()?.calls.shed(env, function?, forecast);
         let (request, sharing) = ((self.sender, self.allowance), (node.sharing)(&self.env));
-        entrance.lock().judge(request, sharing, Instant::now(), shed).map_or(Ok(()), Err)
+        let bottleneck = entrance.lock().judge(request, sharing, Instant::now(), shed);
+        bottleneck.map_or(Ok(()), |bottleneck| Err(Verdict { bottleneck, has_waited: false }))
     }
 
     /// Waits until the request may start.
-    async fn enter(&self, function: Option<&str>) -> Result<Entered<'_>, Bottleneck> {
+    async fn enter(&self, function: Option<&str>) -> Result<Entered<'_>, Verdict> {
         self.judge(&self.env, function)?;
         let (control, arrived, mut turn) = (&self.control, Instant::now(), None);
         {
             let sharing = (control.node.sharing)(&self.env);
             let mut entrance = control.entrance.lock();
             if entrance.overflows(self.sender, sharing, arrived) {
-                return Err(Bottleneck::Node);
+                return Err(Verdict { bottleneck: Bottleneck::Node, has_waited: false });
             }
             entrance.enter(self.sender, arrived, || {
                 let (waker, woken) = oneshot::channel();
@@ -245,18 +244,19 @@ impl Ticket {
         if let Some(turn) = turn {
             let _ = turn.await;
             if arrived.elapsed() > JUDGE_AGAIN_AFTER {
-                self.judge(&self.env, function)?;
+                self.judge(&self.env, function).map_err(|verdict| Verdict { has_waited: true, ..verdict })?;
             }
             control.entrance.lock().started(self.sender, Instant::now());
         }
         Ok(entered)
     }
 
-    fn refuse(&self, parts: &Parts, bottleneck: Bottleneck, env: &str, function: &str) -> Failure {
+    fn refuse(&self, parts: &Parts, verdict: Verdict, env: &str, function: &str) -> Failure {
+        let Verdict { bottleneck, has_waited } = verdict;
         let Control { node, entrance, .. } = &*self.control;
         node.refusals.count(&node.state, bottleneck, env, function);
-        let may_retry = entrance.lock().grants_retry(self.sender, claim::is_repetition(parts));
-        self.advice.get_or_init(|| Advice { bottleneck, may_retry });
+        let advice = entrance.lock().advise(self.sender, claim::is_repetition(parts), has_waited);
+        self.advice.get_or_init(|| (bottleneck, advice));
         let mut failure = refusal::failure(self.protocol, parts, bottleneck);
         if bottleneck == Bottleneck::Function {
             (node.explain)(env, function, &mut failure.message);
@@ -266,26 +266,28 @@ impl Ticket {
 
     /// Returns whether the request was refused.
     fn add_advice(&self, response: &mut Response) -> bool {
-        let Some(&Advice { bottleneck, may_retry }) = self.advice.get() else {
+        let Some(&(bottleneck, Advice { may_retry, pause_s })) = self.advice.get() else {
             return false;
         };
         let seconds = if may_retry { RETRY_AFTER_S } else { RETRY_MUCH_LATER_S };
-        let pause = match bottleneck {
-            Bottleneck::Node => PAUSE_FOR_NODE,
-            Bottleneck::Function => PAUSE_FOR_FUNCTION,
+        let scope = match bottleneck {
+            Bottleneck::Node => "node",
+            Bottleneck::Function => "function",
         };
         let headers = response.headers_mut();
         headers.insert(header::RETRY_AFTER, HeaderValue::from_static(seconds));
-        headers.insert(OVERLOAD, HeaderValue::from_static(pause));
+        if let Ok(pause) = HeaderValue::try_from(format!("{scope}={pause_s}")) {
+            headers.insert(OVERLOAD, pause);
+        }
         true
     }
 
     /// Refuses a request that no handler has seen.
-    async fn refusal(&self, parts: &Parts, body: Body, bottleneck: Bottleneck) -> Response {
+    async fn refusal(&self, parts: &Parts, body: Body, verdict: Verdict) -> Response {
         let node = &self.control.node;
         refusal::discard(body, &node.state.limits).await;
         let function = claim::function_of(parts).unwrap_or_default();
-        let failure = self.refuse(parts, bottleneck, &self.env, function);
+        let failure = self.refuse(parts, verdict, &self.env, function);
         let mut response = refusal::respond(&node.state, self.protocol, parts, &self.env, failure);
         self.add_advice(&mut response);
         let headers = response.headers_mut();

@@ -90,6 +90,13 @@ test('after a refusal, such calls fail without a request until the pause has end
   }
 });
 
+test('a refusal with a pause of zero withholds no call', async () => {
+  const { proxies, call } = await start();
+  Object.assign(proxies[0], { refusals: [NO_WORKER], retryAfterS: 30, overload: 'node=0' });
+  await fails(call(), -501004);
+  assert.equal((await call()).result, 1);
+});
+
 test('a remembered refusal stops neither a granted retry nor a call to another address', async () => {
   const single = await start();
   Object.assign(single.proxies[0], { refusals: [NO_WORKER], overload: 'node=600' });

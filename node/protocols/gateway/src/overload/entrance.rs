@@ -39,6 +39,10 @@ const ACTIVE_PERIOD: Duration = Duration::from_secs(3);
 const ACTIVE_MAX: usize = 50_000;
 /// A request that has waited longer was queued as part of a burst. It is judged again, in case that has become an overload.
 pub(super) const JUDGE_AGAIN_AFTER: Duration = Duration::from_secs(1);
+/// How long a refused user's client withholds further calls. A user who was just served may be in the middle of a purchase. The
+/// others are likely to be refused again, and each refusal takes time from the calls that are served.
+const ACTIVE_PAUSE_S: u8 = 2;
+const NEWCOMER_PAUSE_S: u8 = 4;
 /// In this time each user moves from the first rank to the last and back. A purchase takes a small part of it.
 const ROTATION_MS: u64 = 240_000;
 /// WeChat allows a phone this many requests at a time. A user with more loses rank, and is last with three times as many.
@@ -54,6 +58,14 @@ pub(super) struct Sender {
     pub(super) has_priority: bool,
     /// A hash of the function, if it is a call that may be held.
     pub(super) function: Option<u64>,
+}
+
+/// What a refusal asks of the client.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Advice {
+    pub(super) may_retry: bool,
+    /// The mean time for which it fails further such calls by itself.
+    pub(super) pause_s: u8,
 }
 
 struct Queue<T> {
@@ -126,16 +138,20 @@ impl<T> Entrance<T> {
         self.active.iter().any(|users| users.contains(&sender.user))
     }
 
-    /// Whether the client of a refused request is to retry it. `is_repetition`: an earlier attempt may have taken effect.
-    pub(super) fn grants_retry(&mut self, sender: Sender, is_repetition: bool) -> bool {
-        let refused = if is_repetition {
-            Refused::Repetition
-        } else if self.is_active(sender) {
-            Refused::ActiveUser
-        } else {
-            Refused::Newcomer
+    /// The advice for a refused request. `is_repetition`: an earlier attempt may have taken effect.
+    ///
+    /// One that `has_waited` is part of the backlog that is dropped when an overload begins. Its retry would be answered late. That
+    /// backlog has requests of most users, so the node would idle if they all paused.
+    pub(super) fn advise(&mut self, sender: Sender, is_repetition: bool, has_waited: bool) -> Advice {
+        let (user, pause_s) = match self.is_active(sender) {
+            true => (Refused::ActiveUser, ACTIVE_PAUSE_S),
+            false => (Refused::Newcomer, NEWCOMER_PAUSE_S),
         };
-        self.retries.grants(refused)
+        let may_retry = match is_repetition {
+            true => self.retries.grants(Refused::Repetition),
+            false => !has_waited && self.retries.grants(user),
+        };
+        Advice { may_retry, pause_s: if has_waited { 0 } else { pause_s } }
     }
 
     /// A request has ended without a refusal.

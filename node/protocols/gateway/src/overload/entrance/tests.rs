@@ -85,12 +85,12 @@ impl Phones {
         Self { due, paused: HashMap::new(), tallies: vec![Tally::default(); loads.len()] }
     }
 
-    fn refuse(&mut self, mut call: Call, may_retry: bool, ms: u64) {
+    fn refuse(&mut self, mut call: Call, Advice { may_retry, pause_s }: Advice, ms: u64) {
         let tally = &mut self.tallies[call.load];
         tally.refusals += 1;
         tally.first_refusal_ms.get_or_insert(ms);
         let pause_ms = 1000 + hash(tally.refusals) % 2000;
-        self.paused.insert(call.sender.user, ms + pause_ms);
+        self.paused.insert(call.sender.user, ms + pause_ms * u64::from(pause_s) / 2);
         if may_retry && call.retries < 2 {
             let due_ms = ms + (pause_ms << call.retries);
             tally.retries += 1;
@@ -136,7 +136,7 @@ fn simulate([thread_ms, function_ms]: [f64; 2], stall: Range<u64>, loads: &[Load
             let own = |forecast: Forecast| forecast.judge(&mut function, queued.len(), now);
             if entrance.overflows(call.sender, 0, now) || entrance.judge(request, 0, now, own).is_some() {
                 thread_time -= refusal_ms;
-                phones.refuse(call, entrance.grants_retry(call.sender, false), ms);
+                phones.refuse(call, entrance.advise(call.sender, false, false), ms);
                 continue;
             }
             let mut unqueued = Some(call);
@@ -152,7 +152,7 @@ fn simulate([thread_ms, function_ms]: [f64; 2], stall: Range<u64>, loads: &[Load
                 } else {
                     function.overflowed(now);
                     entrance.leave(call.sender);
-                    phones.refuse(call, entrance.grants_retry(call.sender, false), ms);
+                    phones.refuse(call, entrance.advise(call.sender, false, false), ms);
                 }
                 continue;
             }
@@ -168,7 +168,7 @@ fn simulate([thread_ms, function_ms]: [f64; 2], stall: Range<u64>, loads: &[Load
                 if now - since > JUDGE_AGAIN_AFTER && entrance.judge(request, 0, now, own).is_some() {
                     thread_time -= refusal_ms;
                     entrance.leave(call.sender);
-                    phones.refuse(call, entrance.grants_retry(call.sender, false), ms);
+                    phones.refuse(call, entrance.advise(call.sender, false, true), ms);
                 } else {
                     entrance.started(call.sender, now);
                     running.push_back(call);
@@ -207,6 +207,22 @@ fn phones_that_remember_refusals_get_far_fewer() {
     let [forgetting, remembering] = [false, true]
         .map(|remembers| simulate(NODES[0], 0..0, &[Load { remembers, ..load(1500, 0..30, 50) }])[0].refusals);
     assert!(3 * remembering < forgetting, "{remembering} {forgetting}");
+}
+
+#[test]
+fn the_advice_depends_on_the_user_and_on_whether_the_request_has_waited() {
+    let (mut entrance, now) = (Entrance::<()>::new(1, 4096), Instant::now());
+    let [active, newcomer] = [0, 1].map(|user| Sender { queue: 0, user, has_priority: false, function: None });
+    (0..5000).for_each(|_| entrance.served(active, now));
+    for (sender, is_repetition, has_waited, may_retry, pause_s) in [
+        (active, false, false, true, 2),
+        (newcomer, false, false, true, 4),
+        (active, false, true, false, 0),
+        (newcomer, false, true, false, 0),
+        (newcomer, true, true, true, 0),
+    ] {
+        assert_eq!(entrance.advise(sender, is_repetition, has_waited), Advice { may_retry, pause_s });
+    }
 }
 
 #[test]
