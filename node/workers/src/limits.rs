@@ -76,6 +76,8 @@ pub(crate) const LONG_CALL: Duration = Duration::from_millis(200);
 /// The same for a worker's first call. That call loads modules on demand while spare workers start, and at a lower priority
 /// it could exceed its time limit.
 pub(crate) const FIRST_LONG_CALL: Duration = Duration::from_secs(2);
+/// The steps in which a running call is given the time of its pauses.
+pub(crate) const PAUSE_STEP: Duration = Duration::from_millis(250);
 /// Between two looks at a worker's memory, which cost as much as some quick calls each. A call that takes longer has one of its own.
 pub(crate) const MEMORY_LOOK_EVERY: Duration = Duration::from_secs(1);
 /// A call waits so long for one of its function's busy workers before another may be started, which takes longer than this and costs as

@@ -20,6 +20,8 @@ mod kit_test;
 #[cfg(test)]
 mod neighbours_test;
 mod pace;
+#[cfg(test)]
+mod pauses_test;
 mod pool;
 #[cfg(test)]
 mod pool_test;
@@ -36,6 +38,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
 use tokio::time::timeout_at;
+use yunbase_base::functions::pause::Paused;
 use yunbase_load::{Bottleneck, Forecast};
 pub use yunbase_workers_types::Gateway;
 
@@ -100,6 +103,7 @@ pub struct Runner {
     depth: u32,
     is_urgent: bool,
     caller: Option<Weak<()>>,
+    pauses: Option<Arc<dyn Paused>>,
 }
 
 /// Derived from secrets, so it is never shown.
@@ -132,7 +136,15 @@ impl Runner {
         let limits = Arc::new(options.limits.clone());
         let prewarmed = Prewarmed::start(options, &limits).await?;
         let pool = Pool::start(prewarmed, limits);
-        Ok(Self { shared: Shared::start(pool.clone()), pool, group: None, depth: 0, is_urgent: false, caller: None })
+        Ok(Self {
+            shared: Shared::start(pool.clone()),
+            pool,
+            group: None,
+            depth: 0,
+            is_urgent: false,
+            caller: None,
+            pauses: None,
+        })
     }
 
     /// Bounds the memory of this process and its workers together. Call it before any function runs.
@@ -191,6 +203,12 @@ impl Runner {
         Self { caller, ..self }
     }
 
+    /// The same runner, for a call whose `pauses` count against neither its time limit nor its deadline.
+    #[must_use]
+    pub fn pausing(self, pauses: Arc<dyn Paused>) -> Self {
+        Self { pauses: Some(pauses), ..self }
+    }
+
     /// The same runner, for versions that may share workers with the others of `group`. They must be of one environment and have the
     /// same secrets. With `None`, or where a version cannot share, it runs in processes of its own.
     #[must_use]
@@ -217,6 +235,7 @@ impl Runner {
         let (mut job, answer) = Job::new(deadline);
         (job.is_nested, job.depth) = (self.depth > 0, self.depth);
         (job.is_urgent, job.caller) = (self.is_urgent, self.caller.clone());
+        job.pauses.clone_from(&self.pauses);
         (job, answer)
     }
 

@@ -39,7 +39,7 @@ use self::output::{Output, Pipes};
 use crate::activity::Activity;
 use crate::call::{CallError, Completion, Ended, Invocation, Observed, Reason, Version};
 use crate::egress::Egress;
-use crate::limits::{FRAME_EXTRA_BYTES, KILL_MAX, LOAD_MAX, RunnerLimits, SHORT_DRAIN, START_MAX};
+use crate::limits::{FRAME_EXTRA_BYTES, KILL_MAX, LOAD_MAX, PAUSE_STEP, RunnerLimits, SHORT_DRAIN, START_MAX};
 use crate::runner::{Charge, Compiled, Gateway, Job, Place, Timers};
 use crate::sandbox::{Connector, Sandbox, SandboxError};
 use crate::server::Host;
@@ -309,6 +309,7 @@ impl Worker {
         let mut calls = Calls::default();
         let mut alarm = pin!(sleep_until(loaded.into()));
         let mut long = pin!(sleep_until(loaded.into()));
+        let mut step = pin!(sleep_until(loaded.into()));
         let mut stands_back = false;
         let mut is_open = true;
         let over = loop {
@@ -344,9 +345,17 @@ impl Worker {
                     }
                     None
                 }
+                () = &mut step, if calls.len() > 0 => {
+                    let now = Instant::now();
+                    self.add_pauses(&mut calls, now);
+                    step.as_mut().reset((now + PAUSE_STEP).into());
+                    None
+                }
                 () = &mut alarm, if calls.len() > 0 => {
+                    let now = Instant::now();
+                    self.add_pauses(&mut calls, now);
                     self.wait_for_debugger(version, &mut calls);
-                    let late = calls.next_late().filter(|(_, until)| *until <= Instant::now());
+                    let late = calls.next_late().filter(|(_, until)| *until <= now);
                     if let Some((id, _)) = late {
                         place.crashed();
                         if calls.len() == 1 {
@@ -411,6 +420,15 @@ impl Worker {
         }
     }
 
+    /// Moves the time limits of the calls that have paused, here and in the process. Call it before any is found late at `now`.
+    fn add_pauses(&mut self, calls: &mut Calls, now: Instant) {
+        calls.add_pauses(now, |id, time, until| {
+            self.answered.until = self.answered.until.max(Some(until));
+            let ms = u32::try_from(time.as_millis()).unwrap_or(u32::MAX);
+            self.link.send(Request::Extend, id, &ms.to_le_bytes(), b"");
+        });
+    }
+
     /// Whether work that a handler did not await may still be going on.
     fn has_work_left(&self) -> bool {
         self.answered.until > Some(Instant::now())
@@ -458,7 +476,7 @@ impl Worker {
             let head = head(invocation, place.timers(), true);
             let event = invocation.event.clone();
             let taken = Instant::now();
-            self.answered.until = Some(taken + version.timeout);
+            self.answered.until = self.answered.until.max(Some(taken + version.timeout));
             self.activity().called(job.arrived);
             let id = calls.add(Running {
                 counters: self.activity().counters(),

@@ -76,6 +76,13 @@ pub enum FailureKind {
     SplitsPayments,
     /// No node has a chunk that an upload was told is stored.
     ChunkVanished,
+    /// A search has stopped without an effect, so that its sender can wait for an index that is being built.
+    IndexPending {
+        /// The collection that it would scan.
+        collection: String,
+        /// The name of the index.
+        index: String,
+    },
 }
 
 /// Why a function may not connect.

@@ -5,6 +5,7 @@ pub mod fence;
 pub mod keys;
 pub mod limits;
 pub mod paths;
+pub mod pause;
 pub mod platform;
 pub mod results;
 pub mod server;

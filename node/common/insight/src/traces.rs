@@ -4,6 +4,7 @@
 //! trace is found by following these names.
 
 mod notes;
+pub mod pauses;
 mod peers;
 mod refusals;
 mod ring;

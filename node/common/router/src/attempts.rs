@@ -18,6 +18,7 @@ use yunbase_docdb_core::op::OpReply;
 use crate::forward::ForwardError;
 use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse};
 use crate::group_runtime::{Attempt, GroupRuntime, WriteRequest};
+use crate::index_waits::{IndexWait, Patience, pending_index};
 use crate::outcome::{doubt, settle};
 use crate::{Router, author, conditions, cursors, requester};
 
@@ -45,8 +46,9 @@ impl Router {
     pub(crate) async fn read(&self, mut group: GroupId, mut call: Call) -> Result<OpReply, Failure> {
         let is_cursor = cursors::named(&mut call.op)?;
         let (op, env, request_id) = (Arc::new(call.op), &call.env, &call.request_id);
-        let mut pause = Pause::new(self, call.deadline);
+        let (mut pause, mut wait) = (Pause::new(self, call.deadline), IndexWait::new(self, call.deadline));
         loop {
+            let patience = if is_cursor { Patience::None } else { wait.patience };
             // A replica that only starts to follow, or has no room to, cannot answer; the leader can.
             let local = self.group(group).filter(|local| match call.read_level {
                 _ if is_cursor => local.is_leader(),
@@ -56,7 +58,7 @@ impl Router {
                 ReadLevel::Lease | ReadLevel::Linearizable => self.serves_reads(local),
             });
             let attempt = if let Some(local) = local {
-                let read = local.read(env, op.clone(), call.read_level, call.deadline, request_id);
+                let read = patience.scope(local.read(env, op.clone(), call.read_level, wait.deadline, request_id));
                 tokio::select! {
                     biased;
                     attempt = read => attempt,
@@ -65,15 +67,21 @@ impl Router {
                 }
             } else {
                 let body = ForwardBody::Read { op: (*op).clone(), level: call.read_level };
-                let request = self.request(group, env, body, None, request_id);
-                let attempt = Box::pin(self.attempt_elsewhere(request, call.deadline));
+                let request = ForwardRequest { patience, ..self.request(group, env, body, None, request_id) };
+                let attempt = Box::pin(self.attempt_elsewhere(request, wait.deadline));
                 self.follow_forwarded(group, env, request_id, attempt).await
             };
             match attempt {
                 Attempt::Done(Err(failure)) if failure.is_moved() => {
                     Box::pin(pause.follow(env, &mut group)).await?;
                 }
-                Attempt::Done(outcome) => return outcome,
+                Attempt::Done(outcome) => {
+                    let Some(index) = outcome.as_ref().err().and_then(pending_index) else {
+                        return outcome;
+                    };
+                    Box::pin(wait.wait(group, env, index)).await;
+                    pause.deadline = wait.deadline;
+                }
                 Attempt::NotLeader(_) | Attempt::Unknown(_) => Box::pin(pause.wait(group)).await?,
             }
         }
@@ -97,17 +105,22 @@ impl Router {
             if let Some(fence) = &fence {
                 fence.check().await.map_err(|failure| doubt(failure, doubtful))?;
             }
+            // A write that has waited gets a new name, under which it could be applied again.
+            let patience = if doubtful { Patience::None } else { Patience::current() };
             let attempt = if let Some(local) = self.leading(group) {
                 let request =
                     WriteRequest { env: call.env.clone(), op: call.op.clone(), session, deadline: call.deadline };
                 tokio::select! {
                     biased;
-                    attempt = Box::pin(local.write(request, &call.request_id)) => attempt,
+                    attempt = Box::pin(patience.scope(local.write(request, &call.request_id))) => attempt,
                     () = self.map.fitness().until(Fitness::has_hung_disk) => Attempt::Unknown("the disk hangs".to_owned()),
                 }
             } else {
                 let body = ForwardBody::Write(call.op.clone());
-                let request = self.request(group, &call.env, body, Some(session), &call.request_id);
+                let request = ForwardRequest {
+                    patience,
+                    ..self.request(group, &call.env, body, Some(session), &call.request_id)
+                };
                 let attempt = Box::pin(self.attempt_elsewhere(request, call.deadline));
                 self.follow_forwarded(group, &call.env, &call.request_id, attempt).await
             };
@@ -161,6 +174,7 @@ impl Router {
             conditions,
             author: author::current().map(Arc::unwrap_or_clone),
             requester: requester::current().id(),
+            patience: Patience::None,
             session,
             remaining_ms: 0,
             request_id: request_id.to_owned(),

@@ -82,7 +82,8 @@ impl Leader for RouterHandle {
         let author = request.author.take().map(Arc::new);
         let requester = request.requester.map_or(Requester::App, Requester::Forwarded);
         let conditions = std::mem::take(&mut request.conditions);
-        let run = requester.scope(async move { router.lead(request).await });
+        let patience = request.patience;
+        let run = requester.scope(patience.scope(async move { router.lead(request).await }));
         Box::pin(author::scope(author, conditions::scope(conditions, run)))
     }
 }

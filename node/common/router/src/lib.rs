@@ -21,6 +21,7 @@ pub mod forward;
 mod forwarded;
 pub mod group_runtime;
 mod handle;
+mod index_waits;
 pub mod leader_hints;
 mod leadership;
 pub mod maintenance;
@@ -43,6 +44,7 @@ mod user;
 mod watch_source;
 mod without_rules;
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
@@ -63,9 +65,11 @@ use yunbase_rules::{Denials, RuleCache, Rules};
 
 use crate::forward::ForwardPool;
 use crate::group_runtime::GroupRuntime;
+use crate::index_waits::IndexWait;
 use crate::leader_hints::LeaderHints;
 use crate::rates::Rates;
 use crate::sessions::SessionPool;
+use crate::slow_requests::Followed;
 use crate::transactions::{Queues, Registry};
 
 pub use conditional::IfUnchanged;
@@ -182,7 +186,7 @@ impl Router {
 
     /// Carries out a call, wherever in the cluster that happens.
     pub(crate) async fn run(&self, call: Call) -> Result<OpReply, Failure> {
-        let followed = self.followed(&call.caller, &call.env, &call.request_id, &call.op);
+        let followed = self.followed(&call.caller, &call.env, &call.request_id, &call.op).map(Followed::pausing);
         let is_bulk = call.op.is_bulk();
         let watched = call_reads::Watched::of(&call.op);
         let outcome = self.follow(followed, std::pin::pin!(self.route(call))).await;
@@ -274,8 +278,21 @@ impl Router {
         }
     }
 
+    /// Has a write done. While it waits for an index, it has no name, because all writes share the slots of one session.
+    async fn run_write(&self, group: GroupId, call: &Call) -> Result<OpReply, Failure> {
+        let (mut wait, mut call) = (IndexWait::new(self, call.deadline), Cow::Borrowed(call));
+        loop {
+            let outcome = wait.patience.scope(self.write_named(group, &call)).await;
+            let Some(index) = outcome.as_ref().err().and_then(index_waits::pending_index) else {
+                return outcome;
+            };
+            Box::pin(wait.wait(group, &call.env, index)).await;
+            call.to_mut().deadline = wait.deadline;
+        }
+    }
+
     /// Has a write done under its exactly-once name.
-    async fn run_write(&self, mut group: GroupId, call: &Call) -> Result<OpReply, Failure> {
+    async fn write_named(&self, mut group: GroupId, call: &Call) -> Result<OpReply, Failure> {
         if let Some(session) = call.session {
             return self.write_held(group, call, session).await;
         }

@@ -2,10 +2,12 @@
 //!
 //! A search rises through three tiers as it uses CPU time (`search`). Each tier has its own places (`places`), and only the last runs
 //! at idle priority. The group remembers which forms of query were long (`forms`), so that a flood of them costs little in the other
-//! tiers. `work` runs the attempts and reports their waste, and `hint` puts the advisor's findings into words.
+//! tiers. `work` runs the attempts and reports their waste, and `hint` puts the advisor's findings into words. `lack` follows the
+//! indexes that a long search lacks.
 
 mod forms;
 mod hint;
+mod lack;
 mod places;
 mod search;
 #[cfg(test)]
@@ -26,6 +28,7 @@ use self::forms::Forms;
 use self::places::Places;
 pub(crate) use self::search::{Profile, Search};
 pub(crate) use self::work::{Job, Origin};
+use crate::index_waits::REPEAT_INTERVAL;
 
 /// How long a search may run on a request thread. Handing a shorter one to another thread costs more than the search.
 const INLINE_TIME_MAX: Duration = Duration::from_micros(500);
@@ -37,7 +40,7 @@ const BRIEF_CPU_MAX: Duration = Duration::from_millis(2);
 const MEDIUM_CPU_MAX: Duration = Duration::from_millis(50);
 
 /// For this long after a search has missed an index that is being built, more are expected.
-const INDEX_AWAITED_FOR: Duration = Duration::from_secs(1);
+const INDEX_AWAITED_FOR: Duration = REPEAT_INTERVAL.saturating_add(Duration::from_secs(1));
 
 /// These take little memory, and mostly wait for the disk.
 const BRIEF_PLACES: usize = 8;

@@ -22,12 +22,18 @@ use crate::forward::codec::{ForwardBody, ForwardResponse};
 const ASK_INTERVAL: Duration = Duration::from_millis(200);
 
 tokio::task_local! {
-    static CALL: Option<CallId>;
+    /// With whether the call may pause for this request.
+    static CALL: Option<(CallId, bool)>;
 }
 
 /// The function call that has made the current request.
 pub(crate) fn current_call(recorder: &Recorder) -> Option<Arc<Waiter>> {
-    recorder.traces.waiters.call(CALL.try_with(|id| *id).ok()??)
+    recorder.traces.waiters.call(CALL.try_with(|call| *call).ok()??.0)
+}
+
+/// Whether the current request is a function's, and may wait for an index.
+pub(crate) fn may_pause() -> bool {
+    matches!(CALL.try_with(|call| *call), Ok(Some((_, true))))
 }
 
 /// Whether a scan may have caused `failure`.
@@ -42,6 +48,14 @@ pub(crate) struct Followed {
     call: Option<CallId>,
     /// A function may return an error to its user, so only other administrators get the advice in theirs.
     is_owner: bool,
+    may_pause: bool,
+}
+
+impl Followed {
+    /// For a request outside a transaction, which holds nothing that others wait for.
+    pub(crate) fn pausing(self) -> Self {
+        Self { may_pause: true, ..self }
+    }
 }
 
 impl Router {
@@ -59,7 +73,7 @@ impl Router {
             }
             Caller::Administrator { .. } => (None, true),
         };
-        Some(Followed { env: env.to_owned(), request_id: request_id.to_owned(), call, is_owner })
+        Some(Followed { env: env.to_owned(), request_id: request_id.to_owned(), call, is_owner, may_pause: false })
     }
 
     /// Runs a request, and explains a failure that its scan has caused.
@@ -71,7 +85,7 @@ impl Router {
         let Some(followed) = followed else {
             return request.await;
         };
-        let mut outcome = CALL.scope(followed.call, request).await;
+        let mut outcome = CALL.scope(followed.call.map(|id| (id, followed.may_pause)), request).await;
         if let Err(failure) = &mut outcome
             && may_be_scan(failure)
         {

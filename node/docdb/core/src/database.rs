@@ -368,6 +368,17 @@ impl Database {
         })
     }
 
+    /// The name of an index of all documents that begins with `fields` and is being built.
+    pub fn building_on(&self, env: &str, collection: &str, fields: &[crate::op::IndexField]) -> Option<String> {
+        let collection = self.collection(env, collection).ok()?;
+        let building = collection.indexes.iter().find(|index| {
+            matches!(index.state, IndexState::Building { .. })
+                && index.partial.is_none()
+                && index.spec.fields.starts_with(fields)
+        })?;
+        Some(building.spec.name.clone())
+    }
+
     /// The access document of a collection as this replica has it now.
     pub fn access(&self, env: &str, collection: &str) -> Result<Access> {
         Ok(self.collection(env, collection)?.access())

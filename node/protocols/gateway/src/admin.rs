@@ -13,7 +13,7 @@ use crate::actions::{self, CallContext};
 use crate::bearer::Identity;
 use crate::environment::Named;
 use crate::form::{self, Form};
-use crate::handler::{Reply, Trace};
+use crate::handler::{Reply, Trace, allow_pause};
 use crate::params::Params;
 use crate::signature::{self, SignedRequest};
 use crate::{GatewayState, functions, operator, storage, wechat, ws_sign};
@@ -106,7 +106,10 @@ pub(super) async fn answer(
             access.check(Action::UserView, Place::Environment(&context.env))?;
             actions::user_info(auth, &params, &context).await
         }
-        _ => actions::dispatch(&action, params, &context).await,
+        _ => {
+            allow_pause(parts, deadline);
+            actions::dispatch(&action, params, &context).await
+        }
     };
     answer.map(Reply::Json)
 }

@@ -22,6 +22,7 @@ use tokio::sync::Semaphore;
 use yunbase_auth::lease::Polls;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::functions::pause::PAUSE_MAX;
 use yunbase_base::shared_barrier;
 use yunbase_base::traffic::Kind;
 use yunbase_net::body::{self, HeldBody};
@@ -95,6 +96,15 @@ impl DeadlineExtension {
             Extension::AfterBody(time) => Instant::now() + time,
             Extension::Until(until) => until.max(deadline),
         }
+    }
+}
+
+/// Leaves a function's request to the database the time to wait for an index. The router ends any other at `deadline`.
+pub(super) fn allow_pause(parts: &Parts, deadline: Instant) {
+    if let Some(patience) = parts.extensions.get::<DeadlineExtension>()
+        && parts.extensions.get::<PublicHost>().is_some()
+    {
+        patience.extend(deadline + PAUSE_MAX);
     }
 }
 
@@ -258,7 +268,10 @@ impl Gateway {
                 return Box::pin(admin::answer(state, parts, body, id, deadline, trace)).await;
             }
             Protocol::Web => Box::pin(web::answer(state, parts, body, id, deadline, trace)).await,
-            Protocol::Rest => Box::pin(rest::answer(state, parts, body, id, deadline, trace)).await,
+            Protocol::Rest => {
+                allow_pause(parts, deadline);
+                Box::pin(rest::answer(state, parts, body, id, deadline, trace)).await
+            }
             Protocol::Storages => Box::pin(storage::answer(state, parts, body, id, deadline, trace)).await,
             Protocol::ClientCredential => {
                 Box::pin(client_credential::answer(state, parts, body, id, deadline, trace)).await

@@ -1,8 +1,10 @@
 //! Dispatches function calls from any endpoint to a worker: on this node, or on another if this one cannot run functions.
 
 mod http;
+mod lines;
 mod masked;
 mod once;
+mod pauses;
 mod refusals;
 mod slow;
 mod span;
@@ -32,6 +34,7 @@ use yunbase_net::connections::drain::{Drain, Phase};
 use yunbase_workers::call::Observed;
 use yunbase_workers::{CallError, Completion, Ended, LateOutput, Level, LogLine, Reason};
 
+pub(crate) use self::lines::Lines;
 use self::masked::Code;
 pub(crate) use self::refusals::Refusals;
 use self::slow::SlowCall;
@@ -81,6 +84,7 @@ pub(crate) struct Parts {
     pub(crate) map: SharedMap,
     pub(crate) log: CallLog,
     pub(crate) refusals: Refusals,
+    pub(crate) lines: Lines,
     pub(crate) metrics: CallMetrics,
     pub(crate) recorder: Arc<Recorder>,
     pub(crate) others: Arc<PeerClient>,
@@ -307,6 +311,12 @@ impl Calls {
             }
             return Ran::Answered(outcome);
         }
+        let mut terms = self.pause_terms(call, resolved, arrived);
+        if self.is_behind_index(call, terms.owner)
+            && let Err(reason) = Box::pin(self.wait_in_line(call, &mut terms, arrived)).await
+        {
+            return Ran::Answered(Err(failure_of(&reason)));
+        }
         let deadline = Instant::now() + START_MAX + parts.engine.longest_run(runnable.worker.timeout);
         let invocation = async {
             parts.packages.ready(&call.env, &runnable.version).await?;
@@ -323,9 +333,9 @@ impl Calls {
             key_ids(&invocation).for_each(|id| parts.fences.cover(fence, id));
         }
         let waiters = &parts.recorder.traces.waiters;
-        let scans = waiters.open_call(key_ids(&invocation), runnable.worker.timeout);
+        let scans = waiters.open_call(key_ids(&invocation), runnable.worker.timeout, terms);
         parts.in_use.count(&call.env, &runnable.worker);
-        let runner = parts.sharing.runner(&runner, &call.env, runnable).await;
+        let runner = parts.sharing.runner(&runner, &call.env, runnable).await.pausing(scans.waiter().clone());
         let started_at_ms = parts.clock.now_unix_ms();
         let begun = self.begun(call, runnable, started_at_ms);
         let environment = Incarnation::of(&parts.map, &call.env);
@@ -333,6 +343,14 @@ impl Calls {
         let called = runner.call_observed(&runnable.worker, invocation, Some(late_output), arrived);
         let mut outcome;
         (outcome, *observed) = called.await;
+        // It has waited in the workers' queue behind calls that wait for an index.
+        if matches!(outcome, Err(CallError { reason: Reason::NotStarted(_), ended: None }))
+            && self.is_behind_index(call, terms.owner)
+            && !self.pause_terms(call, resolved, arrived).budget.is_zero()
+        {
+            drop((scans, key));
+            return Box::pin(self.run_here(call, resolved, arrived, fence, observed)).await;
+        }
         if let Err(error) = &mut outcome
             && let Reason::Overloaded(why) | Reason::NotStarted(why) = &mut error.reason
         {
@@ -510,7 +528,8 @@ impl CallFunctions for Calls {
 
     fn shed(&self, env: &str, function: &str, forecast: Forecast) -> Option<Bottleneck> {
         let (prefix, runner) = (worker_prefix(env, function), self.0.engine.started()?);
-        runner.shed(function, |version| version.id.starts_with(&prefix), forecast)
+        let bottleneck = runner.shed(function, |version| version.id.starts_with(&prefix), forecast);
+        bottleneck.filter(|_| !self.awaits_index(env, function))
     }
 
     fn is_crowded(&self, env: &str, function: &str) -> bool {

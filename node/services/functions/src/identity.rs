@@ -37,6 +37,8 @@ const KNOWN_LIFE: Duration = Duration::from_secs(60);
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long a key outlives its call, to allow for clock skew and responses in flight.
 const KEY_GRACE: Duration = Duration::from_secs(60);
+// A call that has paused ends after the deadline for which its key was made.
+const _: () = assert!(yunbase_base::functions::pause::PAUSE_MAX.as_secs() + 10 < KEY_GRACE.as_secs());
 
 /// Tells the worker that the caller may see the documents of all users anyway; see `openid.js`.
 const PRIVILEGED: &str = "YUNBASE_PRIVILEGED_CALL";

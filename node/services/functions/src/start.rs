@@ -219,6 +219,7 @@ impl NodeFunctions {
             map: map.clone(),
             log: log.clone(),
             refusals: calls::Refusals::default(),
+            lines: calls::Lines::default(),
             metrics: CallMetrics::default(),
             recorder,
             others: others.clone(),

@@ -142,6 +142,7 @@ impl Kit {
             map: SharedMap::default(),
             log,
             refusals: calls::Refusals::default(),
+            lines: calls::Lines::default(),
             metrics: CallMetrics::default(),
             recorder: Arc::new(Recorder::new(1)),
             others: others.clone(),

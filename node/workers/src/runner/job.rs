@@ -4,6 +4,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
+use yunbase_base::functions::pause::Paused;
 
 use crate::call::{CallError, Completion, Invocation, LateOutput, Observed};
 use crate::server::{Host, Lease};
@@ -31,6 +32,9 @@ pub(crate) struct Job {
     pub(super) is_urgent: bool,
     /// Gone once the client has disconnected. `None` if that does not matter.
     pub(super) caller: Option<Weak<()>>,
+    pub(crate) pauses: Option<Arc<dyn Paused>>,
+    /// How much of those its worker has added to its time.
+    pub(crate) paused: Duration,
     /// When its request reached the node.
     pub(crate) arrived: Instant,
     pub(crate) queued: Instant,
@@ -54,6 +58,8 @@ impl Job {
             depth: 0,
             is_urgent: false,
             caller: None,
+            pauses: None,
+            paused: Duration::ZERO,
             arrived: now,
             queued: now,
             observed: Observed::default(),

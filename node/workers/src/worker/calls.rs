@@ -8,7 +8,7 @@ use bytes::Bytes;
 use super::output::Output;
 use crate::activity::Counters;
 use crate::call::{CallError, Completion, Ended, Reason};
-use crate::limits::{FIRST_LONG_CALL, LONG_CALL, MEMORY_LOOK_EVERY};
+use crate::limits::{FIRST_LONG_CALL, LONG_CALL, MEMORY_LOOK_EVERY, PAUSE_STEP};
 use crate::runner::Job;
 use crate::sandbox::Sandbox;
 
@@ -19,7 +19,7 @@ pub(super) struct Running {
     pub(super) taken: Instant,
     /// When it has to be over.
     pub(super) until: Instant,
-    /// The part of that time that it was given because other functions computed.
+    /// The part of that time that it was given because other functions computed, or for its pauses.
     pub(super) extension: Duration,
     pub(super) output: Output,
     pub(super) is_cold: bool,
@@ -31,7 +31,7 @@ impl Running {
     /// When its caller stops waiting.
     pub(super) fn deadline(&self) -> Instant {
         let invocation = self.job.invocation.as_ref();
-        invocation.map_or(self.until, |invocation| invocation.deadline)
+        invocation.map_or(self.until, |invocation| invocation.deadline + self.job.paused)
     }
 }
 
@@ -84,6 +84,21 @@ impl Calls {
             let time = time.min(call.deadline() - call.until);
             call.until += time;
             call.extension += time;
+        }
+    }
+
+    /// Gives each call the time of its new pauses, and reports its number, that time and its new end. Less than a step is kept
+    /// back until the call needs it.
+    pub(super) fn add_pauses(&mut self, now: Instant, mut report: impl FnMut(u32, Duration, Instant)) {
+        for (id, call) in &mut self.running {
+            let paused = call.job.pauses.as_ref().map_or(Duration::ZERO, |pauses| pauses.paused());
+            let time = paused.saturating_sub(call.job.paused);
+            if time >= PAUSE_STEP || (!time.is_zero() && call.until <= now) {
+                call.job.paused = paused;
+                call.until += time;
+                call.extension += time;
+                report(*id, time, call.until);
+            }
         }
     }
 

@@ -43,6 +43,8 @@ pub(super) enum Request {
     Compiled = 9,
     /// Like `Reply`, for an action that may have changed something.
     ReplyAfterEffect = 10,
+    /// The call has this many more milliseconds (u32), and so have its requests.
+    Extend = 11,
     /// Makes it a shared worker. The following requests are for those.
     Share = 48,
     /// Describes the version with the frame's number.

@@ -476,6 +476,7 @@ impl Session<'_> {
             self.report_work();
         }
         let now = Instant::now();
+        self.worker.add_pauses(&mut self.calls, now);
         for id in self.timed_out_calls(now) {
             let Some((number, call)) = self.take_running(id) else {
                 break;

@@ -4,7 +4,7 @@
 //! and fields, so it goes to logs, traces and administrators, and never to an end user or to a function's code.
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher as _, RandomState};
+use std::hash::{BuildHasher as _, Hash, RandomState};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use yunbase_base::failure_kind::FailureKind;
 
 use super::Span;
+use super::pauses::{Clock, Owners, Terms};
 
 /// Beyond this, the scans of further calls are neither stopped nor explained.
 const ENTRIES_MAX: usize = 32_768;
@@ -40,6 +41,8 @@ pub struct Hint {
 pub struct Waiter {
     /// The time limit of a call.
     pub timeout: Option<Duration>,
+    pub(super) terms: Terms,
+    pub(super) clock: Mutex<Clock>,
     state: Mutex<State>,
 }
 
@@ -120,6 +123,7 @@ pub struct CallId(u64);
 pub struct Waiters {
     hasher: RandomState,
     entries: Mutex<Entries>,
+    pub(super) paused: Owners,
 }
 
 #[derive(Default)]
@@ -158,6 +162,10 @@ pub struct OpenCall<'a> {
 }
 
 impl Waiters {
+    pub(super) fn hash(&self, value: impl Hash) -> u64 {
+        self.hasher.hash_one(value)
+    }
+
     /// The call that a function's key belongs to.
     pub fn call_id(&self, key_id: &str) -> CallId {
         let prefix = key_id.get(..KEY_PREFIX_BYTES).unwrap_or(key_id);
@@ -165,9 +173,14 @@ impl Waiters {
     }
 
     /// Registers a call under the ids of its keys.
-    pub fn open_call<'k>(&self, key_ids: impl Iterator<Item = &'k str>, timeout: Duration) -> OpenCall<'_> {
+    pub fn open_call<'k>(
+        &self,
+        key_ids: impl Iterator<Item = &'k str>,
+        timeout: Duration,
+        terms: Terms,
+    ) -> OpenCall<'_> {
         let ids: Vec<CallId> = key_ids.map(|id| self.call_id(id)).collect();
-        let waiter = Arc::new(Waiter { timeout: Some(timeout), ..Waiter::default() });
+        let waiter = Arc::new(Waiter { timeout: Some(timeout), terms, ..Waiter::default() });
         let mut entries = self.entries.lock();
         ids.iter().for_each(|id| entries.insert(id.0, &waiter, None));
         OpenCall { waiters: self, waiter, ids, is_settled: false }
@@ -176,6 +189,13 @@ impl Waiters {
     /// A call that runs on this node, or has just ended.
     pub fn call(&self, id: CallId) -> Option<Arc<Waiter>> {
         Some(self.entries.lock().by_id.get(&id.0)?.0.clone())
+    }
+
+    /// A running call that `is_meant` accepts. It looks at every entry.
+    pub(super) fn running_call(&self, is_meant: impl Fn(&Waiter) -> bool) -> Option<Arc<Waiter>> {
+        let entries = self.entries.lock();
+        let (waiter, _) = entries.by_id.values().find(|(waiter, until)| until.is_none() && is_meant(waiter))?;
+        Some(waiter.clone())
     }
 
     /// Registers a request, unless it is known or has no id.
@@ -208,6 +228,11 @@ impl Waiters {
 }
 
 impl OpenCall<'_> {
+    /// Its scans and pauses.
+    pub fn waiter(&self) -> &Arc<Waiter> {
+        &self.waiter
+    }
+
     /// Stops the scans of a call that has timed out after `limit`. Returns a hint if they were the cause.
     pub fn time_out(self, limit: Duration) -> Option<Hint> {
         self.waiter.stop();
@@ -244,7 +269,7 @@ mod tests {
         for (timeout, is_settled, has_ended) in
             [(HOUR, false, Some(false)), (Duration::ZERO, false, Some(true)), (HOUR, true, None)]
         {
-            let mut open = waiters.open_call(["fn-a", "fn-b"].into_iter(), timeout);
+            let mut open = waiters.open_call(["fn-a", "fn-b"].into_iter(), timeout, Terms::default());
             open.is_settled = is_settled;
             let ended = || Some(waiters.call(waiters.call_id("fn-b"))?.ended_at().is_some());
             assert_eq!(ended(), Some(false));
@@ -257,7 +282,7 @@ mod tests {
     fn a_timeout_is_blamed_on_the_largest_scan_only_if_scans_took_the_time() {
         let (waiters, took) = (Waiters::default(), Duration::from_millis(3));
         for (limit, expected) in [(took, Some(9)), (HOUR, None)] {
-            let open = waiters.open_call(["fn-a"].into_iter(), limit);
+            let open = waiters.open_call(["fn-a"].into_iter(), limit, Terms::default());
             let scan = waiters.call(waiters.call_id("fn-a")).unwrap().wait();
             for documents in [1, 9, 5] {
                 scan.0.advise(&Hint { documents, text: "scans".into(), unindexed: None });

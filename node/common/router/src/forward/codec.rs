@@ -20,6 +20,7 @@ use yunbase_docdb_core::{Position, raw_bson};
 use yunbase_insight::traces::scans::Hint;
 
 use super::level5;
+use crate::index_waits::Patience;
 use crate::transactions::Key;
 
 const MAGIC: u8 = 0xf0;
@@ -41,6 +42,8 @@ pub struct ForwardRequest {
     pub author: Option<Author>,
     /// A hash of the end user that the request runs for, if any. It grants nothing.
     pub requester: Option<u64>,
+    /// Whether its search may stop for an index. The form of level 5 has no room for it.
+    pub patience: Patience,
     /// Exactly-once name; always present for calls that change something.
     pub session: Option<SessionSequence>,
     /// Time left when the sender sent it.
@@ -274,6 +277,7 @@ mod tests {
             conditions: Conditions::default(),
             author: Some(Author::new("key:AK".into(), b"r")),
             requester: Some(5),
+            patience: Patience::None,
             session: Some(SessionSequence { session: 7, sequence: 9 }),
             remaining_ms: 100,
             request_id: "r".into(),

@@ -15,7 +15,7 @@ use yunbase_insight::queries::{CostlyQueries, cause_of_write};
 use super::{Attempt, GroupRuntime, WriteRequest, too_late, turn};
 use crate::read_cost::ReadCost;
 use crate::scans::{Job, Profile, Search};
-use crate::{author, conditions, outcome, requester, slow_requests};
+use crate::{author, conditions, index_waits, outcome, requester, slow_requests};
 
 /// Within this time, a leader whose disk is full hands over to a node that has room. It is shorter than a forwarded attempt.
 const HAND_OVER_TIME: Duration = Duration::from_secs(2);
@@ -101,6 +101,8 @@ impl GroupRuntime {
             let command = match step {
                 Ok(Some(Step::Propose(command))) => command,
                 Ok(Some(Step::Done(reply))) => return Attempt::Done(Ok(reply)),
+                // A search stops for its index only while no step has matched a document.
+                Err(failure) if index_waits::pending_index(&failure).is_some() => return Attempt::Done(Err(failure)),
                 // Pages of a check can run on this thread, one after the other.
                 Ok(None) if Instant::now() < deadline => {
                     tokio::task::yield_now().await;

@@ -2,10 +2,12 @@
 
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bson::{RawBsonRef, RawDocument};
 use parking_lot::Mutex;
+use yunbase_docdb_core::advice::Finding;
 use yunbase_docdb_core::op::Op;
 use yunbase_insight::traces::scans::Hint;
 
@@ -86,6 +88,15 @@ pub(super) struct Long {
     pub(super) unfinished_after: Duration,
     /// A brief attempt may end before the stage that scans.
     pub(super) hint: Option<Hint>,
+    /// Those of the attempt that found it long, for the same reason.
+    pub(super) findings: Arc<[Finding]>,
+}
+
+impl Long {
+    /// Whether a scan that begins now has clearly more time than those that did not finish.
+    pub(super) fn may_finish_by(&self, due: Instant) -> bool {
+        Instant::now() + self.unfinished_after * 5 / 4 <= due
+    }
 }
 
 #[derive(Default)]

@@ -1,7 +1,8 @@
 //! Takes one search through the tiers.
 //!
 //! A brief search continues as a medium one if a place is free. Otherwise, and before it becomes a long one, it stops and later starts
-//! again: a search that waits holds no memory, and the advisor has already seen it.
+//! again: a search that waits holds no memory, and the advisor has already seen it. A long search whose index is being built stops
+//! if its sender can wait for that (`index_waits`).
 
 use std::cell::{Cell, OnceCell};
 use std::sync::Arc;
@@ -13,15 +14,16 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::BACKUP_REQUEST_ID;
 use yunbase_docdb_core::ErrorKind;
-use yunbase_docdb_core::advice::Advice;
 use yunbase_docdb_core::op::Op;
 use yunbase_insight::traces::scans::Waiter;
 
 use super::forms::Form;
+use super::lack::Lack;
 use super::places::Place;
 use super::work::{Job, Origin, Work};
 use super::{BRIEF_CPU_MAX, INLINE_TIME_MAX, MEDIUM_CPU_MAX, Scans};
 use crate::group_runtime::too_late;
+use crate::index_waits::{self, Patience};
 use crate::read_cost::ReadCost;
 use crate::slow_requests;
 
@@ -29,6 +31,8 @@ use crate::slow_requests;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// A long search starts with this much CPU time at normal priority, in case the prediction was wrong.
 const HEAD_START: Duration = Duration::from_millis(5);
+/// How long the search of a paused call may scan beside the build of its index. A scan that ends by then beats most builds.
+const PAUSED_SCAN_MAX: Duration = Duration::from_secs(2);
 
 /// What is known about a search before it runs.
 #[derive(Clone, Copy)]
@@ -69,8 +73,17 @@ enum Stop {
     Late,
     CallEnded,
     Indexed,
+    /// Its sender is to wait for its index.
+    Pending,
     /// It needs this tier.
     Spent(Tier),
+}
+
+impl Stop {
+    /// Whether the search ends unfinished.
+    fn is_final(self) -> bool {
+        matches!(self, Self::Late | Self::CallEnded | Self::Pending)
+    }
 }
 
 /// The events that interrupt an attempt.
@@ -83,6 +96,8 @@ struct Signals {
     request: Option<Arc<Waiter>>,
     /// The environment, collection and name of an index that is being built for it.
     awaited: Option<(String, Arc<str>, String)>,
+    /// If its sender can wait: the indexes that it lacks, and from when it stops for the build of one.
+    patient: Option<(Lack, Instant)>,
 }
 
 impl Signals {
@@ -95,6 +110,12 @@ impl Signals {
         // The retry of a stopped request may have the same id.
         if ended_at(&self.call).is_some() || ended_at(&self.request) > Some(self.began) {
             return Some(Stop::CallEnded);
+        }
+        if let Some((lack, from)) = &self.patient
+            && Instant::now() >= *from
+            && lack.building(&self.scans.database, true).is_some()
+        {
+            return Some(Stop::Pending);
         }
         let (env, collection, name) = self.awaited.as_ref()?;
         *self.scans.index_awaited_at.lock() = Some(Instant::now());
@@ -199,9 +220,16 @@ impl<J: Job> Search<J> {
         let call = waiting.as_ref().map(|waiting| &waiting.0);
         let timeout = call.and_then(|call| call.timeout);
         let due = timeout.map_or(self.deadline, |timeout| self.deadline.min(self.began + timeout));
-        let mut tier = self.first_tier();
+        let (mut tier, patience) = (self.first_tier(), Patience::current());
         loop {
-            let signals = self.signals(tier, call);
+            if tier == Tier::Long {
+                let work = self.shared.work.lock();
+                // The owner's own queries may never be repeated.
+                if patience != Patience::None || work.origin.requester.id().is_some() {
+                    work.demand_indexes();
+                }
+            }
+            let signals = self.signals(tier, call, patience);
             let (outcome, stop) = match self.place(tier, due, &signals).await {
                 Ok(place) => self.attempt(tier, place, signals).await?,
                 Err(stop) => (Err(too_late(self.scans.group, "queries")), Some(stop)),
@@ -212,12 +240,18 @@ impl<J: Job> Search<J> {
             {
                 call.advise(&hint);
             }
-            work.is_late = matches!(stop, Some(Stop::Late | Stop::CallEnded));
+            work.is_late = stop.is_some_and(Stop::is_final);
+            if matches!(stop, Some(Stop::Pending))
+                && let Some((collection, index)) = work.lack().building(&self.scans.database, true)
+            {
+                *self.scans.index_awaited_at.lock() = Some(Instant::now());
+                return Err(index_waits::pending(&collection, index));
+            }
             tier = match stop {
                 None | Some(Stop::Late) => return outcome,
                 Some(Stop::CallEnded) => return Err(call_ended()),
                 Some(Stop::Spent(next)) => next,
-                Some(Stop::Indexed) => {
+                Some(Stop::Indexed | Stop::Pending) => {
                     self.scans.forms.forget(self.profile.form);
                     (self.kept, work.earlier.cpu) = (None, Duration::ZERO);
                     Tier::Brief
@@ -248,7 +282,7 @@ impl<J: Job> Search<J> {
         request
     }
 
-    fn signals(&self, tier: Tier, call: Option<&Arc<Waiter>>) -> Signals {
+    fn signals(&self, tier: Tier, call: Option<&Arc<Waiter>>, patience: Patience) -> Signals {
         let mut signals = Signals {
             scans: self.scans.clone(),
             began: self.began,
@@ -256,23 +290,28 @@ impl<J: Job> Search<J> {
             call: None,
             request: None,
             awaited: None,
+            patient: None,
         };
         if tier == Tier::Brief {
             return signals;
         }
         let work = self.shared.work.lock();
-        let (env, request) = (&work.origin.env, self.open_request(&work));
+        let request = self.open_request(&work);
         if let Some((call, hint)) = call.zip(request.hint()) {
             call.advise(&hint);
         }
         if work.job.may_stop() {
             (signals.call, signals.request) = (call.cloned(), Some(request));
-            signals.awaited = work.findings().iter().find_map(|one| match &one.advice {
-                Advice::Building(name) if self.scans.database.is_building(env, &one.collection, name) => {
-                    Some((env.clone(), one.collection.clone(), name.clone()))
+            let (lack, began) = (work.lack(), self.began);
+            let building = lack.building(&self.scans.database, false);
+            signals.awaited = building.map(|(collection, name)| (lack.env.clone(), collection, name));
+            signals.patient = match (tier, patience) {
+                (Tier::Long, Patience::Unpaused) => Some((lack, began)),
+                (Tier::Long, Patience::Paused) => {
+                    Some((lack, began + PAUSED_SCAN_MAX.min(self.deadline.saturating_duration_since(began) / 2)))
                 }
                 _ => None,
-            });
+            };
         }
         signals
     }
@@ -285,6 +324,10 @@ impl<J: Job> Search<J> {
             return Ok(place);
         }
         let (scans, form) = (&self.scans, self.profile.form);
+        if let (Some((_, stops_at)), Some(_)) = (&signals.patient, &signals.awaited) {
+            let may_finish = scans.forms.get(form).is_none_or(|long| long.may_finish_by(*stops_at));
+            return may_finish.then(|| scans.long.try_take()).flatten().ok_or(Stop::Pending);
+        }
         let places = match tier {
             Tier::Brief if self.profile.is_plain => &scans.brief,
             Tier::Brief => &scans.brief_unknown,
@@ -304,9 +347,7 @@ impl<J: Job> Search<J> {
             (Tier::Brief, Some(long)) if long.overruns => Err(Stop::Spent(Tier::Long)),
             (Tier::Medium, Some(_)) => Err(Stop::Spent(Tier::Long)),
             // It cannot finish in time, and would only slow down the build of its index.
-            (Tier::Long, Some(long))
-                if signals.awaited.is_some() && Instant::now() + long.unfinished_after * 5 / 4 > due =>
-            {
+            (Tier::Long, Some(long)) if signals.awaited.is_some() && !long.may_finish_by(due) => {
                 drop(place);
                 Err(signals.next().await)
             }
@@ -341,12 +382,12 @@ impl<J: Job> Search<J> {
             };
             let (outcome, took) = work.attempt(&|| limit.is_reached(), cpu);
             let stop = limit.stop.get().copied().filter(|_| outcome.is_err());
-            work.is_late = matches!(stop, Some(Stop::Late | Stop::CallEnded));
+            work.is_late = stop.is_some_and(Stop::is_final);
             if tier != Tier::Long && work.is_long() {
-                let hint = work.hint();
+                let (hint, findings) = (work.hint(), Arc::from(work.findings()));
                 scans.forms.note(profile.form, |long| {
                     long.overruns |= !profile.is_plain && work.latest.cpu >= at_normal_priority;
-                    long.hint = hint;
+                    (long.hint, long.findings) = (hint, findings);
                 });
             }
             if tier == Tier::Brief && profile.may_run_inline && !work.was_long {

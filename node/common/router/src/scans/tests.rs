@@ -6,11 +6,13 @@ use std::time::Instant;
 use bson::{doc, rawdoc};
 use yunbase_base::call::{Call, Caller, Execute as _, Failure, ReadLevel};
 use yunbase_base::clock::now_ms;
+use yunbase_base::functions::pause::Paused as _;
 use yunbase_docdb_core::Examined;
-use yunbase_docdb_core::advice::Finding;
+use yunbase_docdb_core::advice::{Advice, Finding};
 use yunbase_docdb_core::op::{IndexField, IndexSpec, Op, OpReply};
 use yunbase_insight::Ran;
 use yunbase_insight::queries::CostlyQueries;
+use yunbase_insight::traces::pauses::Terms;
 use yunbase_insight::traces::{Span, SpansRequest, fail};
 use yunbase_rules::testing::{ENV, count, find, insert, remove, update_all};
 
@@ -19,6 +21,7 @@ use super::places::Place;
 use super::*;
 use crate::RouterHandle;
 use crate::group_runtime::too_late;
+use crate::index_waits::Patience;
 use crate::read_cost::ReadCost;
 use crate::requester::Requester;
 use crate::user::tests::{Pair, Side, as_admin, pair};
@@ -178,7 +181,7 @@ async fn searches_stop_with_their_function_and_only_its_trace_names_the_index() 
     let cases = sides.flat_map(|side| searches("orders").map(|op| (side, op)));
     let checks = cases.enumerate().map(|(number, (side, op))| async move {
         let (traces, key) = (&side.router.recorder().traces, format!("fn-{number}"));
-        let open = traces.waiters.open_call([key.as_str()].into_iter(), MINUTE);
+        let open = traces.waiters.open_call([key.as_str()].into_iter(), MINUTE, Terms::default());
         let call = traces.waiters.call(traces.waiters.call_id(&key)).unwrap();
         let request = send(side, &key, op, MINUTE);
         until(|| call.hint().is_some()).await;
@@ -199,7 +202,7 @@ async fn a_write_that_has_changed_a_document_outlives_its_function() {
     let (pair, scans, held) = busy().await;
     drop(held);
     let waiters = &scans.recorder.traces.waiters;
-    let open = waiters.open_call(["fn-a"].into_iter(), MINUTE);
+    let open = waiters.open_call(["fn-a"].into_iter(), MINUTE, Terms::default());
     let filter = doc! { "_id": { "$lt": 1600 } };
     let update = update_all("orders", &filter, doc! { "$set": { "paid": true } });
     let removal = remove("orders", &filter, true);
@@ -214,13 +217,28 @@ async fn a_write_that_has_changed_a_document_outlives_its_function() {
     assert_eq!(send(&pair.near, "fn-a", removal, MINUTE).await.unwrap(), Ok(OpReply::Removed { removed: 1600 }));
 }
 
+fn by_no() -> Vec<IndexField> {
+    vec![IndexField { path: "no".into(), descending: false }]
+}
+
+/// Nothing continues it before [`finish_build`].
+async fn begin_build(pair: &Pair) {
+    let index = IndexSpec { name: "by_no".into(), fields: by_no(), unique: false };
+    as_admin(&pair.near, Op::CreateIndex { collection: "orders".into(), index }).await;
+}
+
+async fn finish_build(pair: &Pair) {
+    let group = pair.near.router.group(GROUP).unwrap();
+    while let Some(step) = group.database().pending_builds(true, now_ms()).unwrap().pop() {
+        group.propose(step.into(), Instant::now() + MINUTE).await;
+    }
+}
+
 #[tokio::test]
 async fn a_scan_that_cannot_finish_waits_for_its_index_and_then_uses_it() {
     let (pair, scans, held) = busy().await;
     drop(held);
-    let fields = vec![IndexField { path: "no".into(), descending: false }];
-    let index = IndexSpec { name: "by_no".into(), fields, unique: false };
-    as_admin(&pair.near, Op::CreateIndex { collection: "orders".into(), index }).await;
+    begin_build(&pair).await;
     let mut sent = Vec::new();
     for op in searches("orders") {
         scans.forms.note(Form::of(ENV, &op), |long| long.unfinished_after = MINUTE);
@@ -231,11 +249,112 @@ async fn a_scan_that_cannot_finish_waits_for_its_index_and_then_uses_it() {
     }
     let held = take_all(&scans.long);
     assert!(held.len() == COSTLY_PLACES && !sent.iter().any(|one| one.is_finished()));
-    let group = pair.near.router.group(GROUP).unwrap();
-    while let Some(step) = scans.database.pending_builds(true, now_ms()).unwrap().pop() {
-        group.propose(step.into(), Instant::now() + MINUTE).await;
-    }
+    finish_build(&pair).await;
     for request in sent {
         request.await.unwrap().unwrap();
+    }
+}
+
+/// Makes the searches skip the medium tier.
+fn note_as_long(scans: &Scans) {
+    for op in searches("orders") {
+        scans.forms.note(Form::of(ENV, &op), |_| {});
+    }
+}
+
+#[tokio::test]
+async fn calls_on_any_node_pause_until_their_index_is_built() {
+    let (pair, scans, held) = busy().await;
+    pair.far.router.map.set_level(6);
+    let (mut calls, mut sent) = (Vec::new(), Vec::new());
+    for side in [&pair.near, &pair.far] {
+        for op in searches("orders") {
+            let (waiters, key) = (&side.router.recorder().traces.waiters, format!("fn-{}", sent.len()));
+            let owner = waiters.owner(ENV, &key, None);
+            let terms = Terms { owner, budget: 10 * MINUTE, ..Terms::default() };
+            let open = waiters.open_call([key.as_str()].into_iter(), MINUTE, terms);
+            note_as_long(&scans);
+            sent.push(send(side, &key, op, MINUTE));
+            // The first is already queued for a scan when the build begins.
+            if calls.is_empty() {
+                until(|| open.waiter().hint().is_some()).await;
+                assert_eq!(open.waiter().paused(), Duration::ZERO);
+                begin_build(&pair).await;
+            }
+            until(|| waiters.paused_calls(owner).of_function == 1).await;
+            calls.push((waiters, owner, open));
+        }
+    }
+    assert!(!sent.iter().any(tokio::task::JoinHandle::is_finished));
+    finish_build(&pair).await;
+    drop(held);
+    for (request, (waiters, owner, open)) in sent.into_iter().zip(calls) {
+        request.await.unwrap().unwrap();
+        assert!(!open.waiter().paused().is_zero() && waiters.paused_calls(owner).of_function == 0);
+    }
+}
+
+#[tokio::test]
+async fn a_call_that_has_used_up_its_pauses_scans() {
+    let (pair, scans, held) = busy().await;
+    begin_build(&pair).await;
+    let (waiters, budget) = (&scans.recorder.traces.waiters, Duration::from_nanos(1));
+    let open = waiters.open_call(["fn-a"].into_iter(), MINUTE, Terms { budget, ..Terms::default() });
+    note_as_long(&scans);
+    let request = send(&pair.near, "fn-a", find("orders", doc! { "no": -1 }), MINUTE);
+    until(|| open.waiter().paused() == budget && waiters.paused_calls(Terms::default().owner).of_env == 0).await;
+    drop(held);
+    request.await.unwrap().unwrap();
+    assert!(scans.database.is_building(ENV, "orders", "by_no"));
+}
+
+/// Scans a collection of this size in vain, until it is stopped.
+struct Vain(u64);
+
+impl Job for Vain {
+    type Output = ();
+
+    fn attempt(&mut self, _: &Database, _: &str, expired: &dyn Fn() -> bool) -> Result<(), Failure> {
+        while !expired() {}
+        Err(too_late(GROUP, "attempts"))
+    }
+
+    fn collection(&self) -> Option<&str> {
+        Some("orders")
+    }
+
+    fn cause(&self) -> String {
+        String::new()
+    }
+
+    fn examined(&self) -> Examined {
+        Examined::default()
+    }
+
+    fn take_findings(&mut self) -> Vec<Finding> {
+        let (collection, advice) = ("orders".into(), Advice::Create(vec![by_no()]));
+        vec![Finding { collection, collection_id: 1, documents: self.0, wasted: 100, is_cut_off: true, advice }]
+    }
+
+    fn record(&self, _: &CostlyQueries, _: &Ran<'_>, _: &[Finding]) {}
+}
+
+#[tokio::test]
+async fn the_first_long_scan_of_an_app_in_a_large_collection_demands_its_index() {
+    for (documents, requester, patience, expected) in [
+        (2_000_000, Requester::App, Patience::Unpaused, Some(None)),
+        (2_000_000, Requester::Forwarded(7), Patience::None, Some(Some(7))),
+        (2_000_000, Requester::App, Patience::None, None),
+        (20_000, Requester::App, Patience::Unpaused, None),
+    ] {
+        let pair = pair().await;
+        let origin = Origin { requester, ..origin(&pair) };
+        let (scans, profile) = (origin.scans.clone(), Profile::of(ENV, &count("orders", doc! {}), ReadCost::Unknown));
+        let mut search = Search::new(Vain(documents), origin, profile, Instant::now() + 10 * MINUTE);
+        let running = tokio::spawn(patience.scope(async move { search.run().await }));
+        until(|| take_all(&scans.long).len() < COSTLY_PLACES).await;
+        let demands = scans.recorder.waste.demands(1);
+        assert_eq!(demands.first().map(|demand| demand.requesters.user()), expected);
+        running.abort();
     }
 }

@@ -12,6 +12,7 @@ use yunbase_insight::traces::scans::Hint;
 use yunbase_insight::{Ran, waste};
 
 use super::forms::Form;
+use super::lack::{self, Lack};
 use super::{MEDIUM_CPU_MAX, Scans, hint};
 use crate::requester::Requester;
 
@@ -151,6 +152,24 @@ impl<J: Job> Work<J> {
         }
     }
 
+    /// Its findings, and those of its form.
+    pub(super) fn lack(&self) -> Lack {
+        let known = self.origin.scans.forms.get(self.form).unwrap_or_default().findings;
+        let findings = self.findings().iter().chain(known.iter()).cloned().collect();
+        Lack { env: self.origin.env.clone(), findings }
+    }
+
+    /// Asks at once for the indexes that it lacks in large collections.
+    pub(super) fn demand_indexes(&self) {
+        if self.is_reported() {
+            self.origin.report(&lack::urgent(self.findings()), || self.job.cause());
+        }
+    }
+
+    fn is_reported(&self) -> bool {
+        self.origin.request_id != crate::notes::REQUEST_ID && self.job.collection().is_some()
+    }
+
     pub(super) fn hint(&self) -> Option<Hint> {
         let (Origin { scans, env, .. }, collection) = (&self.origin, self.job.collection()?);
         let known = || self.has_failed.then(|| scans.forms.get(self.form)?.hint)?;
@@ -180,8 +199,7 @@ impl<J: Job> Work<J> {
             forms.forget(self.form);
         }
         self.end_step();
-        let is_reported = self.origin.request_id != crate::notes::REQUEST_ID;
-        let (origin, Some(collection), true) = (&self.origin, self.job.collection(), is_reported) else {
+        let (origin, Some(collection), true) = (&self.origin, self.job.collection(), self.is_reported()) else {
             return;
         };
         let (recorder, findings) = (&origin.scans.recorder, &self.earlier.findings);

@@ -98,6 +98,7 @@ impl Router {
             conditions: Conditions::default(),
             author: None,
             requester: None,
+            patience: crate::index_waits::Patience::None,
             session: None,
             remaining_ms: 0,
             request_id: String::new(),

@@ -121,6 +121,14 @@ function run(call, body) {
   storage.run(call, body, call);
 }
 
+/** A call has waited for an index, which does not count as its time. It may have been answered since. */
+function extend(call, ms) {
+  if (call === undefined) return;
+  call.pausedMs += ms;
+  call.until += ms;
+  if (call.untilMax !== undefined) call.untilMax += ms;
+}
+
 /** The call has been answered. */
 function end(call) {
   const { scope } = call;
@@ -188,6 +196,6 @@ Object.defineProperty(process, 'env', {
 });
 
 module.exports = {
-  start, newScope, ownScope, instance, within, context, current, identityOf, isUserInDoubt, withoutUserOf, runIn, enter, run, end, uptimeMs,
+  start, newScope, ownScope, instance, within, context, current, identityOf, isUserInDoubt, withoutUserOf, runIn, enter, run, extend, end, uptimeMs,
   running: () => [...ownScope.open], isIdle: () => openCount === 0,
 };

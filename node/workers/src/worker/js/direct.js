@@ -64,6 +64,24 @@ function transmit(request) {
   frames.send(frames.ACTION, number, request.frame);
 }
 
+/**
+ * The time that its call waits for an index is added.
+ * @param {Request} request
+ * @param {number} ms
+ * @param {() => Error} timeoutError
+ * @returns {void}
+ */
+function startTimer(request, ms, timeoutError) {
+  const { call } = request;
+  const { pausedMs } = call;
+  request.timer = withoutTracking(() => setTimeout(() => {
+    if (call.pausedMs > pausedMs) return startTimer(request, call.pausedMs - pausedMs, timeoutError);
+    stopTimer(request);
+    if (queued.delete(request)) call.requests -= 1;
+    if (!call.scope.isEnded) request.reject(timeoutError());
+  }, ms));
+}
+
 /** @param {Request} request */
 function stopTimer(request) {
   if (request.timer === undefined) return;
@@ -90,11 +108,7 @@ function ask(call, frame, timeoutMs, timeoutError) {
   return new Promise((resolve, reject) => {
     /** @type {Request} */
     const request = { frame, call, resolve, reject };
-    request.timer = withoutTracking(() => setTimeout(() => {
-      stopTimer(request);
-      if (queued.delete(request)) call.requests -= 1;
-      if (!call.scope.isEnded) reject(timeoutError());
-    }, mayPause() ? Math.max(timeoutMs, PAUSE_MAX_MS) : timeoutMs));
+    startTimer(request, mayPause() ? Math.max(timeoutMs, PAUSE_MAX_MS) : timeoutMs, timeoutError);
     timers += 1;
     call.requests += 1;
     if (hasRoom(request)) transmit(request);

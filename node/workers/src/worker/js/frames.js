@@ -165,6 +165,7 @@ module.exports = {
   LOST: 8,
   USE_COMPILED: 9,
   REPLY_AFTER_EFFECT: 10,
+  EXTEND: 11,
   // From the host, to a shared worker.
   SHARE: 48,
   DEFINE: 49,

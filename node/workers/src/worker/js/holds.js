@@ -40,6 +40,7 @@ const frames = load('./frames');
  * @property {string} user Equal for the calls of one user.
  * @property {number} until The end of its time limit.
  * @property {number} [untilMax] How far that can move because other functions compute.
+ * @property {number} pausedMs How far it has moved because the call waited for indexes.
  * @property {boolean} isOver It has been answered.
  * @property {number} requests Those on the channel that are not answered.
  * @property {boolean} hasOtherWork It has started something that can call back later, or one of its requests has had an effect.

@@ -405,4 +405,4 @@ function start(options) {
   globals.start();
 }
 
-module.exports = { endAll: () => instances.forEach(end), onUncaught, receive, start };
+module.exports = { endAll: () => instances.forEach(end), onUncaught, openCall, receive, start };

@@ -166,7 +166,7 @@ function invoke(id, payload, instance) {
     }
   };
   const keyId = identity.TENCENTCLOUD_SECRETID;
-  calls.run({ id, flags: payload[0], identity, keyId, printed: 0, cut: 0, isOver: false, requests: 0, hasOtherWork: false, scope: instance }, (call) => {
+  calls.run({ id, flags: payload[0], identity, keyId, printed: 0, cut: 0, isOver: false, requests: 0, pausedMs: 0, hasOtherWork: false, scope: instance }, (call) => {
     effects.begin(call, () => handle(call), (error) => fail(call, error, false));
   });
   direct.reportWaiting();
@@ -206,6 +206,7 @@ function receive(type, id, payload) {
   if (type === frames.INVOKE) invoke(id, payload);
   else if ((type >= frames.REPLY && type <= frames.LOST) || type === frames.REPLY_AFTER_EFFECT) direct.receive(type, id, payload);
   else if (type > frames.SHARE) instances.receive(type, id, payload);
+  else if (type === frames.EXTEND) calls.extend(instances?.openCall(id) ?? calls.running().find((call) => call.id === id), payload.readUInt32LE(0));
   else if (type === frames.SHARE) share(JSON.parse(payload.toString()));
   else if (type === frames.USE_COMPILED) compiled.receive(payload);
   else if (type === frames.START) start(JSON.parse(payload.toString()));

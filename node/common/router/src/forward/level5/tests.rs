@@ -66,6 +66,7 @@ fn for_node(body: ForwardBody) -> ForwardRequest {
         conditions: yunbase_docdb_core::fence::Conditions::default(),
         author: None,
         requester: None,
+        patience: crate::index_waits::Patience::None,
         session: None,
         remaining_ms: 0,
         request_id: String::new(),
