@@ -79,13 +79,6 @@ class OpenShop extends Shop {
     return collections.flatMap(({ name, automaticIndexes = [] }) => automaticIndexes.map((index) => ({ ...index, collection: name })));
   }
 
-  /** Whether a declared or an automatic index is unfinished. */
-  async isBuildingIndex() {
-    /** @type {{indexes?: {state: string}[], automaticIndexes?: {state: string}[]}[]} */
-    const collections = BSON.EJSON.deserialize((await this.execute({ listCollections: {} })).described.documents);
-    return collections.some(({ indexes = [], automaticIndexes = [] }) => [...indexes, ...automaticIndexes].some(({ state }) => state === 'building'));
-  }
-
   /** Asks one node for the position of the node that leads the environment's group. */
   async leader(asked = 0) {
     const env = { ...process.env, YUNBASE_TARGET: this.dev.http[asked], YUNBASE_SECRET_ID: this.dev.secretId, YUNBASE_SECRET_KEY: this.dev.secretKey };

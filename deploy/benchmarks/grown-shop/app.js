@@ -33,7 +33,6 @@ const BODIES = {
 };
 
 const SHARES = { user: 10, newest: 10, update: 4, count: 1, join: 1 };
-const BROWSED = Object.keys(SHARES);
 const MIX = Object.entries(SHARES).flatMap(([name, share]) => Array(share).fill(name));
 /** Coprime to the length of the mix, so that it spreads the functions evenly. */
 const MIX_STRIDE = 7;
@@ -101,4 +100,4 @@ const browse = (shop, phones, dueMs, turn) => callAll(shop, phones, dueMs, [MIX[
 /** @type {Visit} */
 const purchase = (shop, phones, dueMs) => callAll(shop, phones, dueMs, PURCHASE);
 
-module.exports = { BATCH, BROWSED, PURCHASE, WRONG_ANSWER, browse, callAll, purchase, writeApp };
+module.exports = { BATCH, PURCHASE, WRONG_ANSWER, browse, callAll, purchase, writeApp };

@@ -1,14 +1,11 @@
 // The rows `growth` and `imported`, in which the node must find its own indexes.
 'use strict';
 
-const { execFile } = require('node:child_process');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { Phones } = require('../busy-day/phones');
 const { id } = require('../load/shop');
-const { BATCH, BROWSED, callAll } = require('./app');
+const { BATCH } = require('./app');
 const { OPEN_EVERY, OPEN_SPAN } = require('./data');
 const { offer, progress } = require('./load');
-const { startCopy } = require('./shop');
 
 /** @typedef {import('./shop').GrownShop} Shop */
 
@@ -108,42 +105,12 @@ async function growth({ shop, wechat, rate, seconds, save }) {
   await measure('declared');
 }
 
-/**
- * Does what an import advises: uses each function once, and runs the commands of `doctor` until it names no index.
- * @param {Shop} shop
- * @returns {Promise<number>} The seconds that this takes.
- */
-async function followAdvice(shop) {
-  const [began, phones] = [performance.now(), new Phones(shop.ports, { retries: false })];
-  for (const name of BROWSED) progress(`${name}: ${(await callAll(shop, phones, performance.now(), [name])).code ?? 'answered'}`);
-  phones.close();
-  for (;;) {
-    // It exits with 1 for any development cluster.
-    /** @type {string} */
-    const notes = await new Promise((resolve) => execFile(shop.options.yunbase, ['doctor', '--target', shop.folder], (_, stdout, stderr) => resolve(stdout + stderr)));
-    const commands = notes.match(/(?<=^ +yunbase )db index create .*/gm) ?? [];
-    if (!commands.length && !(await shop.isBuildingIndex())) return (performance.now() - began) / 1000;
-    for (const command of commands) {
-      progress(command);
-      await shop.cli(...command.split(' '));
-    }
-    await sleep(POLL_MS);
-  }
-}
-
 /** @type {import('./main').Row} */
-async function imported({ shop: advised, wechat, rate, seconds, save }) {
-  await advised.open(wechat);
-  const advice_s = await followAdvice(advised);
-  const work = 'After an import and the steps that it advises';
-  save('advised', { ...await offer(advised, { work, rate, seconds: Math.min(COMPARED_SECONDS, seconds) }), advice_s });
-  await advised.stop();
-
-  const shop = await startCopy(advised.options);
+async function imported({ shop, wechat, rate, seconds, save }) {
   await shop.open(wechat);
   const watch = watchIndexes(shop);
   let isCalm = false;
-  const run = await offer(shop, { work: 'After an import, without them', rate, seconds, isDone: (calm) => (isCalm = Math.min(calm, watch.calmSeconds()) >= CALM_SECONDS) });
+  const run = await offer(shop, { work: 'After an import', rate, seconds, isDone: (calm) => (isCalm = Math.min(calm, watch.calmSeconds()) >= CALM_SECONDS) });
   watch.stop();
   save('imported', { ...run, has_recovered: isCalm && run.last_failure_s < run.seconds, changes: watch.changes });
 }

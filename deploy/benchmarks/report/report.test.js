@@ -215,7 +215,6 @@ test('grown-shop relates each figure to its base in the same row', () => {
   const { printed } = require('../suites/grown-shop').report(new Results([
     { name: 'automatic', p99_ms: 30 },
     { name: 'declared', p99_ms: 20 },
-    { name: 'advised', orders: 1000, errors: 0, advice_s: 10 },
     { name: 'imported', orders: 1000, errors: 7, failures: { SERVER_TIMEOUT: { count: 7 } }, last_failure_s: 20, has_recovered: false },
     { name: 'step', row: 'overload', timely_per_s: 500 },
     { name: 'burst', row: 'overload', visits: 480, errors: 0, timely: 470 },
@@ -225,7 +224,7 @@ test('grown-shop relates each figure to its base in the same row', () => {
     { name: 'purchases', row: 'overload', served_per_s: 200, timely_per_s: 100 },
     { name: 'purchases', row: 'overload', served_per_s: 150, timely_per_s: 50, is_overload: true },
   ].map((run) => ({ ...load, ...run }))));
-  for (const part of [/is 1\.50 times/, /\| 7 `SERVER_TIMEOUT` \|/, /take 10 s, and 0 calls/, /failed after 20 s.*before the node had recovered/, /150 a second, 75%.* 50 a second, 50%/]) assert.match(printed, part);
+  for (const part of [/is 1\.50 times/, /\| 7 `SERVER_TIMEOUT` \|/, /failed after 20 s.*before the node had recovered/, /150 a second, 75%.* 50 a second, 50%/]) assert.match(printed, part);
   for (const part of [/480 calls, 0 failed and 470 were timely/, /400 a second, 80% of the most.*generator took 10%/]) assert.match(printed, part);
   assert.doesNotMatch(printed, /NaN|undefined/);
 });

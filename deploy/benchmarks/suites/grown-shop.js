@@ -42,8 +42,7 @@ const FINDINGS = {
     + `${integer(run.errors)} calls and ${run.loader_errors} writes of the loader failed.`,
   automatic: () => false,
   declared: (run, results) => `the p99 with automatic indexes is ${times(results.runs('automatic')[0].p99_ms, run.p99_ms)} that with declared ones.`,
-  advised: (run) => `on ${integer(run.orders)} imported orders, the advised steps take ${integer(run.advice_s)} s, and ${integer(run.errors)} calls failed after them.`,
-  imported: (run) => `without those steps, ${run.errors ? `the last call failed after ${integer(run.last_failure_s)} s.` : 'no call failed.'}`
+  imported: (run) => `on ${integer(run.orders)} imported orders without indexes, ${run.errors ? `the last call failed after ${integer(run.last_failure_s)} s.` : 'no call failed.'}`
     + (run.has_recovered ? '' : ' **The run ended before the node had recovered.**'),
   highest: () => false,
   burst: (run) => `of a burst of ${integer(run.visits)} calls, ${integer(run.errors)} failed and ${integer(run.timely)} were timely.`,

@@ -218,9 +218,6 @@ impl DbCommand {
                 note(&target, Movement::Import, &moved, Some(report.written)).await;
             }
             shared.output.value(&report.to_json())?;
-            if !shared.dry_run {
-                index_advice::advise_after_import(report.written, shared.output.output);
-            }
             return report.conclude();
         }
         let choice = match &verb {

@@ -1,5 +1,4 @@
-//! Turns the indexes that the database suggests into `db index create` commands, for `doctor` and `db explain`, and tells
-//! the owner how to get them after an import.
+//! Turns the indexes that the database suggests into `db index create` commands, for `doctor` and `db explain`.
 //!
 //! End users choose the field names of their queries, so no shell may interpret any part of one.
 
@@ -14,9 +13,9 @@ use yunbase_server_proto::query_advice_client::QueryAdviceClient;
 
 use crate::ejson;
 use crate::environment::Environment;
-use crate::language::{Language, Text};
+use crate::language::Text;
 use crate::management::Management;
-use crate::output::{Format, print_note, shell};
+use crate::output::{print_note, shell};
 
 /// The most slow queries that a node lists.
 const QUERIES_MAX: u32 = 200;
@@ -24,8 +23,6 @@ const QUERIES_MAX: u32 = 200;
 const COMMANDS_MAX: usize = 10;
 /// The most builds in a note.
 const BUILDS_MAX: usize = 10;
-/// Scanning this many documents takes about 10 ms, so 100 calls a second occupy a core. The console's import has the same number.
-const LARGE_IMPORT_DOCUMENTS: u64 = 10_000;
 
 #[derive(PartialEq)]
 struct Field {
@@ -108,22 +105,6 @@ pub(crate) fn print_for_plan(env: &str, plan: &Value) {
         let command = create_command(env, collection, index);
         print_note(format_args!("an index would help this query:\n  {command}"));
     }
-}
-
-/// Says what to do before users arrive, if many `documents` were imported. Only the app's queries show which indexes it needs.
-pub fn advise_after_import(documents: u64, output: Option<Format>) {
-    if documents < LARGE_IMPORT_DOCUMENTS {
-        return;
-    }
-    let language = match output {
-        None | Some(Format::Table) => Language::current(),
-        Some(Format::Json | Format::Jsonl) => Language::English,
-    };
-    let note = crate::text!(
-        "queries without an index scan the imported documents, and can time out until one is built; before users arrive:\n  1. run `yunbase deploy`, which builds the indexes in yunbase.json\n  2. use each page and function of the app once in this environment\n  3. run `yunbase doctor` and the `db index create` commands that it prints, until it names no missing or unfinished index",
-        "没有索引的查询会扫描导入的文档，在索引建好之前可能超时；请在用户访问之前：\n  1. 运行 `yunbase deploy`，构建 yunbase.json 中的索引\n  2. 在此环境中把应用的每个页面和云函数都用一遍\n  3. 运行 `yunbase doctor` 和它给出的 `db index create` 命令，直到它不再列出缺少或未建好的索引"
-    );
-    print_note(note.get(language));
 }
 
 /// The note of `doctor` for an environment with unfinished indexes, for which [`note`] has no command.

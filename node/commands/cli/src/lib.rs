@@ -70,7 +70,6 @@ pub mod users;
 pub mod validators;
 mod workbook_key;
 
-pub use index_advice::advise_after_import;
 pub use users::secret::read as read_secret;
 pub use users::secret::{read_key, read_passphrase, read_password, warn_of_padding};
 

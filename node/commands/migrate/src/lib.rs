@@ -213,9 +213,6 @@ impl Invocation {
                 command.output.value(&serde_json::json!(report))?;
             }
         }
-        if !command.dry_run {
-            yunbase_cli::advise_after_import(report.documents(), command.output.output);
-        }
         verdict
     }
 }

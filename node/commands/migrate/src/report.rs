@@ -274,13 +274,6 @@ pub(crate) struct Report {
 }
 
 impl Report {
-    /// The number of documents that have moved in, also in earlier runs.
-    pub(crate) fn documents(&self) -> u64 {
-        let collections = self.imported.iter().flat_map(|it| &it.collections);
-        let imported: u64 = collections.map(|it| it.written + it.skipped).sum();
-        imported + self.pulled.as_ref().map_or(0, Pulled::documents)
-    }
-
     /// By file and line, except that an app that stays at the vendor comes first.
     pub(crate) fn sort_findings(&mut self) {
         self.findings.sort();

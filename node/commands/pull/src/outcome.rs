@@ -153,12 +153,6 @@ pub struct Pulled {
 }
 
 impl Pulled {
-    /// The number of documents that the cluster has in the collections that were copied.
-    pub fn documents(&self) -> u64 {
-        let tallies = self.collections.values();
-        tallies.filter_map(|tally| tally.here).sum()
-    }
-
     /// The lines of the text report.
     pub fn lines(&self, language: Language) -> Vec<String> {
         let collections = self.collections.iter();

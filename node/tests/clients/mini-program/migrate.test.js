@@ -157,18 +157,6 @@ test('existing data is kept unless --overwrite is given, and a rejected row fail
   assert.deepEqual(stored(), [[{ _id: 'a', n: 2 }], 'second']);
 });
 
-test('a large import ends with the steps that build its indexes', () => {
-  const rows = Array.from({ length: 10_000 }, (_, n) => `{"_id":${n}}\n`).join('');
-  const data = folder({ 'sales.json': rows });
-  const migrate = ['migrate', folder(PROJECT), '--url', url, '--data', data];
-  const load = ['db', 'import', 'receipts', path.join(data, 'sales.json')];
-  const notes = (words, LC_ALL = 'C') => assertSuccess(run([...words, ...target], { LC_ALL, LANGUAGE: '' }), words).stderr;
-  for (const words of [[...migrate, '--dry-run'], [...load, '--dry-run'], [...load, '--limit', '9999']]) assert.doesNotMatch(notes(words), /yunbase doctor/);
-  assert.match(notes([...load, '--conflict', 'replace', '-o', 'json'], 'zh_CN.UTF-8'), /before users arrive:\n.*yunbase deploy.*\n.*\n.*yunbase doctor/);
-  assert.match(notes(migrate), /before users arrive/);
-  assert.match(notes(migrate, 'zh_CN.UTF-8'), /请在用户访问之前/);
-});
-
 test('two apps with common functions work, each with the rules that its owner chose', async (t) => {
   const app = (name, page) => ({
     [`${name}/project.config.json`]: '{"cloudfunctionRoot": "../fns/"}',

@@ -276,13 +276,6 @@ test('a unique index is sparse if several documents lack its fields, and stays s
   shop.run(['deploy', shop.project]);
 });
 
-test('a large pull ends with the steps that build its indexes', async (t) => {
-  const shop = await Shop.open(t);
-  shop.vendor.collections = { orders: { documents: range(10_000).map((n) => ({ _id: `o${n}` })) } };
-  assert.doesNotMatch((await shop.pull({ flags: ['--dry-run'] })).printed, /before users arrive/);
-  assert.match((await shop.pull()).printed, /before users arrive/);
-});
-
 test('documents keep their links when a file is deleted or closed here', async (t) => {
   const shop = await Shop.open(t);
   const { vendor } = shop;

@@ -16,9 +16,6 @@ import { type Target, type Written, writeRows } from './write';
 /** The most rows in one request. */
 const BATCH_ROWS = 500;
 
-/** From this size, an import ends with advice on indexes, as `db import` does. */
-const LARGE_IMPORT_DOCUMENTS = 10_000;
-
 /** As often as a node reads its free space. */
 const ROOM_CHECK_MS = 1_000;
 
@@ -102,7 +99,7 @@ export async function importFile(source: Source, key: string | undefined, target
   } finally {
     await noteMovement('IMPORT', target, counts.written);
   }
-  const text = i18next.t(counts.written < LARGE_IMPORT_DOCUMENTS ? 'data:import.done' : 'data:import.doneLarge', counts);
+  const text = i18next.t('data:import.done', counts);
   if (!counts.rejected) return { text };
   const name = `${source.file.name.split('.')[0]}-errors.jsonl`;
   return { text, file: { name, label: i18next.t('data:import.saveErrors'), content: rejects.blob() } };
