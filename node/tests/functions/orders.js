@@ -1,8 +1,7 @@
 'use strict';
 // A function that places an order slowly and records each of its steps, for the tests of stops and failovers.
 
-const fs = require('node:fs');
-const path = require('node:path');
+const { codeOf } = require('../lib/pages');
 const { until } = require('../lib/wait');
 const { Site } = require('../lib/operator');
 
@@ -37,7 +36,7 @@ exports.main = async ({ before, after, ms = 0, isAwaited = true, parent }, { req
 const ONCE = ['began', 'ended', 'nested', 'uploaded'];
 
 /** The manual's function that places an order once. */
-const PLACE_ONCE = String(/### Placing an order once[^]*?```js\n([^]*?)```/.exec(fs.readFileSync(path.join(__dirname, '../../../docs/guides/functions.md'), 'utf8'))?.[1]);
+const [PLACE_ONCE] = codeOf('guides/functions.md#placing-an-order-once');
 
 class Shop extends Site {
   get authorization() {

@@ -12,6 +12,7 @@ const { before, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
 const vm = require('node:vm');
 const { Cluster } = require('../lib/cluster');
+const { codeOf } = require('../lib/pages');
 const { succeed, trust, write } = require('../lib/programs');
 const { jsonLines } = require('../lib/processes');
 const { retry, until } = require('../lib/wait');
@@ -20,8 +21,7 @@ const { createWx } = require('../clients/mini-program/wx');
 const { startStandIn } = require('../wechat/stand-in');
 const { GATEWAY, SHARED, createNetwork, rent, setRecords } = require('./servers');
 
-const PAGE = fs.readFileSync(path.join(__dirname, '../../../docs/start/three-servers.md'), 'utf8');
-const [GROW, JOIN, CHECK, ADD_NAMES, INSTALL, GROW_AGAIN, REMOVE, ...unknown] = [...PAGE.matchAll(/^```\w+\n([^]*?)\n```$/gm)].map((match) => match[1]);
+const [GROW, JOIN, CHECK, ADD_NAMES, INSTALL, GROW_AGAIN, REMOVE, ...unknown] = codeOf('start/three-servers.md');
 const [DOMAIN, APPID] = ['api.example.com', 'wx00000000000001'];
 const POLL = { intervalMs: 1000, timeoutMs: 90_000 };
 /** Calls that begin this long after the loss of a server must succeed. */

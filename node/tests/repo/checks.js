@@ -1,91 +1,14 @@
 'use strict';
-// Checks of Markdown pages. They understand the syntax that the manual uses: `#` headings, fenced code blocks, and
-// tables whose rows begin with `|`.
+// Checks of Markdown pages: their links, their translations and their blocks of results.
 
 const fs = require('node:fs');
 const path = require('node:path');
+const { readBlocks, readPage } = require('../lib/pages');
 
-/**
- * @typedef {{ line: number, level: number, anchor: string, idAbove: string | undefined }} Heading
- * @typedef {{ line: number, cellsPerRow: number[] }} Table
- * @typedef {{ line: number, lines: string[] }} CodeBlock `lines` begins with the opening fence.
- * @typedef {{ line: number, target: string }} Link
- * @typedef {{ headings: Heading[], tables: Table[], blocks: CodeBlock[], links: Link[], anchors: Set<string> }} Page
- */
+/** @typedef {import('../lib/pages').Page} Page */
 
-const CODE_SPAN = /(?<![`\\])(`+)(?!`)(?:(?!\n\n)[^])+?(?<!`)\1(?!`)/g;
 const STRING_OR_COMMENT = /(["'`])(?:\\.|(?!\1)[^\\])*\1|(?<=^|\s)(#|\/\/+) .*/g;
-/** An inline link or image, the definition of a reference link, or an HTML attribute. */
-const LINK = /\]\(\s*<?([^\s)>]+)|^\[(?!\^)[^\]\n]+\]: +<?([^\s>]+)|\s(?:href|src)="([^"]+)"/gm;
 const ABSOLUTE_URL = /^([a-z][a-z0-9+.-]*:|\/\/)/i;
-
-/**
- * Returns the anchor that GitHub gives to a heading.
- * @param {string} title
- * @param {Heading[]} earlier
- */
-function anchorOf(title, earlier) {
-  const base = title.replace(/\]\([^)]*\)/g, '').toLowerCase().replace(/[^\p{L}\p{M}\p{N}_ -]/gu, '').replaceAll(' ', '-');
-  let anchor = base;
-  for (let n = 1; earlier.some((heading) => heading.anchor === anchor); n++) anchor = `${base}-${n}`;
-  return anchor;
-}
-
-/**
- * Separates the code blocks of a file from its prose, where they leave empty lines.
- * @param {string} file
- */
-function readBlocks(file) {
-  /** @type {CodeBlock[]} */
-  const blocks = [];
-  let open = '';
-  const prose = fs.readFileSync(file, 'utf8').split('\n').map((text, index) => {
-    const [, fence, language] = /^\s*(`{3,}|~{3,})([^`]*)$/.exec(text) ?? [];
-    if (!open) {
-      if (!fence) return text;
-      open = fence;
-      blocks.push({ line: index + 1, lines: [] });
-    } else if (fence?.startsWith(open) && !language.trim()) {
-      open = '';
-    }
-    blocks[blocks.length - 1].lines.push(text);
-    return '';
-  });
-  if (open) throw new Error(`${file}:${blocks[blocks.length - 1].line}: the code block is not closed`);
-  return { blocks, prose };
-}
-
-/**
- * @param {string} file
- * @returns {Page}
- */
-function readPage(file) {
-  const { blocks, prose } = readBlocks(file);
-  /** @type {Page} */
-  const page = { headings: [], tables: [], blocks, links: [], anchors: new Set() };
-  const isRow = (text = '') => text.trimStart().startsWith('|');
-
-  for (const [index, text] of prose.entries()) {
-    const line = index + 1;
-    const heading = /^(#{1,6}) +(.*?)\s*$/.exec(text);
-    if (heading) {
-      const anchor = anchorOf(heading[2], page.headings);
-      const idAbove = prose[index - 1] === '' ? /^<a id="([^"]+)"><\/a>$/.exec(prose[index - 2] ?? '')?.[1] : undefined;
-      page.headings.push({ line, level: heading[1].length, anchor, idAbove });
-      page.anchors.add(anchor);
-    } else if (isRow(text)) {
-      if (!isRow(prose[index - 1])) page.tables.push({ line, cellsPerRow: [] });
-      page.tables[page.tables.length - 1].cellsPerRow.push(text.trim().split(/(?<!\\)\|(?!$)/).length - 1);
-    }
-  }
-
-  const text = prose.join('\n').replace(CODE_SPAN, (span) => span.replace(/./g, ' '));
-  for (const [, id] of text.matchAll(/<a id="([^"]+)"/g)) page.anchors.add(id);
-  for (const link of text.matchAll(LINK)) {
-    page.links.push({ line: text.slice(0, link.index).split('\n').length, target: link[1] ?? link[2] ?? link[3] });
-  }
-  return page;
-}
 
 /**
  * Reduces a `#` or `//` comment to its marker. A marker needs a space after it, so `#!/bin/sh` and `#[test]` are code.

@@ -11,11 +11,11 @@ const net = require('node:net');
 const path = require('node:path');
 const { test } = require('node:test');
 const { stripVTControlCharacters } = require('node:util');
+const { codeOf, examplesOf, patternOf } = require('../lib/pages');
 const { scratch, write } = require('../lib/programs');
 const { BINARY } = require('../lib/processes');
 
-const ROOT = path.join(__dirname, '../../..');
-const PAGE = fs.readFileSync(path.join(ROOT, 'docs/start/first-app.md'), 'utf8');
+const PAGE = 'start/first-app.md';
 const DEFAULT_PORT = 7600;
 const SPARE_PORT = 28490;
 
@@ -29,16 +29,15 @@ const ENV = {
   PATH: [path.join(scratch, 'bin'), path.dirname(path.resolve(BINARY)), process.env.PATH].join(':'),
 };
 
-const blocksOf = (page) => [...page.matchAll(/(?:`(?<file>[^`\n]+)`[:：]\n\n)?^```(?<kind>\w*)\n(?<text>[^]*?)\n```$/gm)].map(({ groups }) => groups);
-
 /** Each lane has its own network. A run without root shares the machine's, where a developer's node may have the default port. */
-async function withFreePort(page) {
+async function withFreePort(blocks) {
   const server = net.createServer().listen(DEFAULT_PORT, '127.0.0.1');
   if (await once(server, 'listening').catch(() => false)) {
     await once(server.close(), 'close');
-    return page;
+    return blocks;
   }
-  return page.replaceAll('dev --detach', `$& --port ${SPARE_PORT}`).replaceAll(`:${DEFAULT_PORT}`, `:${SPARE_PORT}`);
+  const moved = (text) => text.replaceAll('dev --detach', `$& --port ${SPARE_PORT}`).replaceAll(`:${DEFAULT_PORT}`, `:${SPARE_PORT}`);
+  return blocks.map((block) => ({ ...block, text: moved(block.text) }));
 }
 
 /** Runs a command on a terminal, because the output in a pipe is JSON. */
@@ -47,13 +46,6 @@ function runOnTerminal(command, cwd, locale) {
     { cwd, env: { ...ENV, LANG: locale }, encoding: 'utf8', timeout: 120_000 });
   assert.ifError(error);
   return { status, output: stripVTControlCharacters(stdout).replaceAll('\r\n', '\n') };
-}
-
-/** A line of `...` matches any lines. Elsewhere, `...` matches a part of one line. */
-function patternOf(shown) {
-  const literal = (text) => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-  const lines = shown.split('\n').map((line) => (line === '...' ? '(?:[^\\n]*\\n)*' : `${line.split('...').map(literal).join('.+')}\\n`));
-  return new RegExp(`^${lines.join('')}$`);
 }
 
 /** Runs a block, and returns the directory in which it ends. Its last command must fail if the page shows an error; no other may. */
@@ -88,8 +80,7 @@ async function follow(t, page, locale, beforeStop) {
   let directory = home;
   t.after(() => runOnTerminal('yunbase dev stop --dir my-app/.yunbase', home));
 
-  const blocks = blocksOf(await withFreePort(page));
-  assert.equal(blocks.length * 2, page.match(/```/g).length, 'a code block was not recognized');
+  const blocks = await withFreePort(examplesOf(page));
   while (blocks.length > 0) {
     if (blocks.length === 1) beforeStop((command) => runOnTerminal(command, directory, locale).output);
     const { file, kind, text } = blocks.shift();
@@ -106,21 +97,18 @@ test('the tutorial gives the output that it shows, and doctor faults none of its
   assert.doesNotMatch(findings, /`(checkout|paid|cancel|refund|refunded|notify|like|sales)`/);
 }));
 
-test('so does its translation, and JSON stays English', (t) => {
-  const page = fs.readFileSync(path.join(ROOT, 'docs/zh-CN/start/first-app.md'), 'utf8');
-  return follow(t, page, 'zh_CN.UTF-8', (run) => {
-    const json = run('yunbase trace first-like | cat') + run('yunbase deploy -o json');
-    assert.match(json, /"fix":"create the collection[^]*"change": "unchanged"/);
-    assert.doesNotMatch(json, /\p{Script=Han}/u);
-  });
-});
+test('so does its translation, and JSON stays English', (t) => follow(t, `zh-CN/${PAGE}`, 'zh_CN.UTF-8', (run) => {
+  const json = run('yunbase trace first-like | cat') + run('yunbase deploy -o json');
+  assert.match(json, /"fix":"create the collection[^]*"change": "unchanged"/);
+  assert.doesNotMatch(json, /\p{Script=Han}/u);
+}));
 
 test('the commands use only syntax that bash and PowerShell share', () => {
-  const commands = blocksOf(PAGE).filter(({ kind }) => kind === 'sh').flatMap(({ text }) => text.split('\n'));
+  const commands = examplesOf(PAGE).filter(({ kind }) => kind === 'sh').flatMap(({ text }) => text.split('\n'));
   for (const command of commands) assert.match(command, /^(yunbase|cd)( [\w-]+| "[^"$`\\!]+")+$/);
 });
 
 test("the README's first `yunbase` commands are those of the tutorial", () => {
-  const opening = blocksOf(fs.readFileSync(path.join(ROOT, 'README.md'), 'utf8')).find(({ text }) => /^yunbase /m.test(text));
-  assert.equal(opening.text.replace(/ +# .*/g, ''), blocksOf(PAGE)[0].text);
+  const opening = codeOf('../README.md').find((text) => /^yunbase /m.test(text));
+  assert.equal(opening.replace(/ +# .*/g, ''), codeOf(PAGE)[0]);
 });

@@ -7,12 +7,12 @@ const fs = require('node:fs');
 const path = require('node:path');
 require('../clients/js/own-cluster')({ portOffset: 765, count: 1 });
 const harness = require('../functions/harness');
+const { codeOf } = require('../lib/pages');
 const { until } = require('../lib/wait');
 const { setUp } = require('./fixture');
 
 const { call, cliAside, db, folderOf } = harness;
 const REFUSED = { code: 'PERMISSION_DENIED', message: /callers/ };
-const page = (name) => fs.readFileSync(path.join(__dirname, '../../../docs', name), 'utf8');
 const documents = async (name) => (await db().collection(name).get()).data;
 
 let wechat, cli, ann;
@@ -26,7 +26,7 @@ test.before(async () => {
   await cli('pay', 'set', mchId, '--private-key-file', file('key.pem', privateKey), '--certificate-serial', certificateSerial,
     '--api-v3-key-file', file('v3', apiV3Key), '--public-key-file', file('pub.pem', publicKey), '--public-key-id', publicKeyId);
 
-  const [projectFile, checkout, paid] = [...page('guides/payments.md').matchAll(/```\w+\n([^]*?)```/g)].map(([, code]) => code);
+  const [projectFile, checkout, paid] = codeOf('guides/payments.md#taking-a-payment');
   const project = folderOf({ checkout, paid });
   fs.writeFileSync(path.join(project, 'yunbase.json'), projectFile);
   await cliAside('deploy', project);
@@ -56,7 +56,7 @@ test('the shop issues one ticket for a payment, and none for a forged notice or 
 });
 
 test('the first payment is refunded, and its forged notice is refused', async () => {
-  const [, config, source] = /echo '(.*)' > pay_test.*\n.*\n([^]*?)\nEND/.exec(page('start/go-live.md'));
+  const [, config, source] = /echo '(.*)' > pay_test.*\n.*\n([^]*?)\nEND/.exec(codeOf('start/go-live.md#first-payment')[1]);
   await cliAside('env', 'alias', 'add', 'prod');
   await cliAside('fn', 'deploy', path.join(folderOf({ pay_test: { source, ...JSON.parse(config) } }), 'pay_test'));
   await pay((await call('pay_test', {}, ann)).payment);

@@ -8,6 +8,7 @@ const path = require('node:path');
 const test = require('node:test');
 const { createPhone } = require('../clients/mini-program/client-phone');
 const { Site } = require('../lib/operator');
+const { codeOf } = require('../lib/pages');
 const { BINARY } = require('../lib/processes');
 const { run, scratch, start, succeed, write } = require('../lib/programs');
 const { retry } = require('../lib/wait');
@@ -72,8 +73,7 @@ test.before(async () => {
   Object.assign(site, { env, secretId, secretKey });
   site.variables.YUNBASE_ENV = env;
 
-  const page = fs.readFileSync(path.join(__dirname, '../../../docs/guides/payments.md'), 'utf8');
-  const [projectFile, checkoutSource, paid] = [...page.matchAll(/```\w+\n([^]*?)```/g)].map(([, code]) => code);
+  const [projectFile, checkoutSource, paid] = codeOf('guides/payments.md#taking-a-payment');
   const project = JSON.parse(projectFile);
   project.collections.refunds = { rules: 'ADMINONLY' };
   Object.assign(project.functions, { staff: { timeout: 20 }, refunded: { callers: ['@wechat'], timeout: 20 } });

@@ -6,11 +6,12 @@ const { sign } = require('node:crypto');
 const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
+const { examplesOf } = require('../../lib/pages');
 const { scratch } = require('../../lib/programs');
 const { retry } = require('../../lib/wait');
 const { filesIn } = require('../../lib/operator');
 const { PASSWORD, Shop } = require('./shop');
-const { BACKED_UP, ROOT, assertRows, read, stateOf } = require('./table');
+const { BACKED_UP, assertRows, read, stateOf } = require('./table');
 
 const [EMAIL, PHONE] = ['mei@example.com', '+86 13800000001'];
 const shop = new Shop(Shop.site(26360));
@@ -66,7 +67,7 @@ before(async () => {
     await rpc('Data/Execute', { env, insert: { collection, documents } });
   }
   await site.cli('db', 'collection', 'drop', 'carts', '--yes');
-  const [, source] = fs.readFileSync(path.join(ROOT, 'docs/operate/personal-data.md'), 'utf8').match(/```js\n([^]*?)```/);
+  const source = examplesOf('operate/personal-data.md').find(({ kind }) => kind === 'js').text;
   await site.deploy({ forget: { source, triggers: [{ name: 'forget', type: 'change', collection: '_sys.erasures' }] } });
   await shop.settle(mei);
   at = await shop.archived();

@@ -4,6 +4,7 @@
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
+const { codeOf } = require('../../lib/pages');
 const { run, scratch, write } = require('../../lib/programs');
 const { BINARY } = require('../../lib/processes');
 
@@ -20,12 +21,9 @@ const SAMPLE = path.join(ROOT, 'deploy/install/yunbase.toml');
 /**
  * The commands in the code block of a section, one a line.
  * @param {string} page
- * @param {number} section Counted from 1.
+ * @param {string} anchor
  */
-function commandsOf(page, section) {
-  const text = fs.readFileSync(path.join(ROOT, 'docs', page), 'utf8').split(/^## /m)[section];
-  return text.split('```sh\n')[1].split('\n```')[0].split('\n');
-}
+const commandsOf = (page, anchor) => codeOf(`${page}#${anchor}`)[0].split('\n');
 
 /**
  * Runs commands that must succeed, and returns what they print on standard error. `apt` installs the package's configuration
@@ -53,7 +51,7 @@ async function shell(commands, node, variables) {
  * @param {Site} site
  */
 function saveByPage(page, site) {
-  return shell(commandsOf(page, 1), site.nodes[0], { ...site.variables, YUNBASE_CONFIG: site.nodes[0].config });
+  return shell(commandsOf(page, 'saving-the-file'), site.nodes[0], { ...site.variables, YUNBASE_CONFIG: site.nodes[0].config });
 }
 
 /**
@@ -72,7 +70,7 @@ async function destroy(site) {
  * @returns {Promise<string>} What the commands have printed.
  */
 async function recoverByPage(page, site) {
-  const commands = commandsOf(page, 2);
+  const commands = commandsOf(page, 'recovering');
   assert.ok(commands.length <= 3, `${page} needs ${commands.length} commands`);
   const said = await shell(commands, site.nodes[0], {});
   assert.match(said, /systemctl enable --now yunbase\n$/);

@@ -212,7 +212,7 @@ describe('a cluster of three', () => {
     assert.equal(await clusters(), 1);
     const outsideCalls = async () => (await site.rows('policy', 'show')).find(({ setting }) => setting === 'outside_calls').value;
     assert.equal(await outsideCalls(), 'paused');
-    for (const command of commandsOf(PAGES[0], 3)) await site.cli(...command.split(' ').slice(1));
+    for (const command of commandsOf(PAGES[0], 'triggers-backups-and-the-old-server')) await site.cli(...command.split(' ').slice(1));
     assert.deepEqual([await triggers(site, 'prod'), await outsideCalls()], ['true', 'true']);
     await until(async () => (await clusters()) === 2);
   });

@@ -2,9 +2,7 @@
 // Watches.
 
 const assert = require('node:assert/strict');
-const { readFileSync } = require('node:fs');
 const { before, test } = require('node:test');
-const vm = require('node:vm');
 const { until } = require('../../lib/wait');
 const { cli, createCollection, createEnv, launch, watching } = require('./client-harness');
 
@@ -14,26 +12,6 @@ async function start() {
   const app = launch({ install: { devUser: 'ann' } });
   return { ...app, items: app.db.collection(await createCollection()) };
 }
-
-test('the page at the beginning of docs/guides/database.md works, and shows each user her own tasks', async () => {
-  const manual = readFileSync(`${__dirname}/../../../../docs/guides/database.md`, 'utf8');
-  const [project, script] = [...manual.matchAll(/^```\w+\n([^]*?)^```/gm)].map((block) => block[1]);
-  await cli('db', 'collection', 'create', 'todos');
-  await cli('rules', 'set', 'todos', JSON.parse(project).collections.todos.rules.toLowerCase());
-  const [ann, bob] = [launch(), launch()].map(({ globals, db }) => {
-    const page = { ...vm.runInContext(script, globals), db, setData: (changes) => Object.assign(page.data, changes) };
-    page.onLoad();
-    return page;
-  });
-  const titles = (docs) => Array.from(docs, ({ title }) => title).sort().join();
-  await Promise.all([bob.add('rice'), ann.add('milk'), ann.add('tea')]);
-  await until(() => titles(ann.data.open) === 'milk,tea' && titles(bob.data.open) === 'rice');
-  await ann.db.collection('todos').where({ title: 'tea' }).update({ data: { done: true } });
-  await until(() => titles(ann.data.open) === 'milk');
-  await Promise.all([ann.showDone(), bob.showDone()]);
-  assert.deepEqual([titles(ann.data.done), titles(bob.data.done)], ['tea', '']);
-  for (const page of [ann, bob]) page.onUnload();
-});
 
 test('snapshots have the native shape', async () => {
   const { items, _ } = await start();

@@ -7,6 +7,7 @@ const path = require('node:path');
 const { after, before, test } = require('node:test');
 const { open } = require('../browser/chromium');
 const { packagesOf } = require('../js-sdk-3/harness');
+const { codeOf } = require('../../lib/pages');
 const { retry } = require('../../lib/wait');
 const { cli, createEnv, knownEverywhere, launch, listen, newName, packages, secretFile, urls, write } = require('./harness');
 
@@ -104,8 +105,7 @@ for (const version of Object.keys(TREES)) {
 
 for (const version of ['1', '3.3']) {
   test(`the manual's lines for older versions sign in with js-sdk ${version}`, async () => {
-    const blocks = fs.readFileSync(path.join(__dirname, '../../../../docs/reference/api.md'), 'utf8').split(/```(?:js)?/);
-    const lines = blocks.find((block) => block.includes('app.registerEndPoint(')) ?? '';
+    const [, lines] = codeOf('reference/api.md#browsers');
     const local = lines.replaceAll('https', 'http').replaceAll('db.example.com', new URL(urls[0]).host);
     const { page, outside } = await visit(version, ADMIN.replace(/, clientId.*/, `});${local}`));
     await page.evaluate(`signIn('manager', '${PASSWORD}')`);

@@ -39,6 +39,7 @@ let provider, user;
 before(async () => {
   await createEnv();
   provider = await startProvider();
+  harness.cleanups.push(provider.close);
   await cli('ai', 'set', 'cloudbase', '--base-url', provider.baseUrl, '--key-file', keyFile(KEY), '--model', 'small=s-1', '--max-tokens', '500');
   await cli('deploy', project({ poet: { 'index.js': moduleOf(poet), 'config.json': { timeout: 30 } } }));
   user = await signedIn();

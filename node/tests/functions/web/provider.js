@@ -1,8 +1,9 @@
 'use strict';
 // A stand-in for an OpenAI-compatible provider, after OpenAI's reference of chat completions. The last message chooses what it does.
 
+const { once } = require('node:events');
+const http = require('node:http');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { listen } = require('./harness');
 
 const KEY = 'sk-test-0123456789';
 const PIECES = ['春眠', '不觉晓，', '处处闻啼鸟🐦'];
@@ -71,7 +72,7 @@ async function answer(response, { model, stream, stream_options: options, messag
 async function startProvider() {
   /** @type {{asked: Asked, headers: object, isClosed: boolean}[]} */
   const requests = [];
-  const { url } = await listen(async (request, response) => {
+  const server = http.createServer(async (request, response) => {
     const refuse = (/** @type {number} */ status, /** @type {string} */ code, /** @type {string} */ message) =>
       response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify({ error: { message, type: 'invalid_request_error', code } }));
     const seen = { asked: JSON.parse(Buffer.concat(await request.toArray()).toString()), headers: request.headers, isClosed: false };
@@ -86,7 +87,9 @@ async function startProvider() {
     if (error) return response.writeHead(error[0], { 'content-type': 'application/json' }).end(JSON.stringify(error[1]));
     return answer(response, seen.asked);
   });
-  return { baseUrl: `${url}/v1`, requests };
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
+  return { baseUrl: `http://127.0.0.1:${port}/v1`, requests, close: () => server.close().closeAllConnections() };
 }
 
 module.exports = { KEY, PIECES, startProvider };
