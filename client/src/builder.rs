@@ -155,6 +155,17 @@ impl ClientBuilder {
 
 impl Client {
     /// A client of the development cluster that `path` describes: a `dev.json` or its folder.
+    ///
+    /// ```no_run
+    /// # async fn example() -> yunbase_client::Result<()> {
+    /// use yunbase_client::{Client, bson::Document, filter::eq};
+    ///
+    /// let client = Client::from_dev_json("my-app/.yunbase").await?;
+    /// let orders = client.collection::<Document>("orders");
+    /// let paid = orders.find(eq("state", "paid")).sort_by("createdAt").all().await?;
+    /// println!("{} orders to ship", paid.len());
+    /// # Ok(()) }
+    /// ```
     pub async fn from_dev_json(path: impl AsRef<Path>) -> Result<Self> {
         Self::builder().dev_json(path)?.connect().await
     }

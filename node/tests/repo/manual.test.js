@@ -1,11 +1,12 @@
 'use strict';
 // The links of the READMEs, the changelog and docs/ lead somewhere, each translation has the structure of its English page, the
-// list of pages is complete, and no block of benchmark results is empty.
+// list of pages is complete, no block of benchmark results is empty, and the README's Rust example is compiled.
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
+const { examplesOf } = require('../lib/pages');
 const { linkProblems, resultProblems, translationProblems } = require('./checks');
 
 const ROOT = path.join(__dirname, '../../..');
@@ -26,3 +27,10 @@ test('docs/README.md lists every page, or architecture.md if it is about a subsy
 });
 
 test('each block of docs/reference/benchmarks.md has results', () => assert.deepEqual(resultProblems(path.join(ROOT, 'docs/reference/benchmarks.md')), []));
+
+// Rustdoc cannot compile the README itself, because the example awaits outside a function.
+test("the README's Rust example is a doctest of the SDK", () => {
+  const doctests = fs.readFileSync(path.join(ROOT, 'client/src/builder.rs'), 'utf8').replace(/^ *\/\/\/ ?/gm, '');
+  const examples = examplesOf('../README.md').filter(({ kind }) => kind === 'rust');
+  assert.deepEqual(examples.map(({ text }) => doctests.includes(`\n${text}\n`)), [true], 'make the same change to the example of `from_dev_json`');
+});
