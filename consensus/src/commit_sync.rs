@@ -4,9 +4,10 @@
 //! all that tells an acknowledged entry, which must be [kept](crate::stray), from one that Raft may truncate.
 
 use std::collections::BTreeMap;
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use tokio::sync::Notify;
 use tokio::time::sleep;
 
 use crate::host::HostInner;
@@ -15,12 +16,16 @@ use crate::types::{GroupId, LogId};
 /// A position is synced once two checks in a row have found it, so a busy group pays nothing.
 const INTERVAL: Duration = Duration::from_millis(100);
 
-/// Runs until the host is dropped.
-pub(crate) async fn run(host: Weak<HostInner>) {
+/// Runs until the host is dropped. While all positions are synced, it waits for `moved`.
+pub(crate) async fn run(host: Weak<HostInner>, moved: Arc<Notify>) {
     // Each group's position at the last check, and whether it has been synced.
     let mut seen: BTreeMap<GroupId, (LogId, bool)> = BTreeMap::new();
     loop {
-        sleep(INTERVAL).await;
+        if seen.values().all(|(_, is_synced)| *is_synced) {
+            moved.notified().await;
+        } else {
+            sleep(INTERVAL).await;
+        }
         let Some(groups) = host.upgrade().map(|host| host.groups()) else {
             return;
         };

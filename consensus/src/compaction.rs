@@ -92,27 +92,34 @@ async fn reclaim(host: &Weak<HostInner>, interval: Duration) {
     let mut pause = interval;
     loop {
         tokio::time::sleep(pause).await;
-        pause = interval;
         let Some(groups) = host.upgrade().map(|host| host.groups()) else {
             return;
         };
-        if let Some(group) = groups.first() {
-            let (log, is_short) = (group.inner().log.engine(), is_short(group));
-            if let Ok(Err(error)) = run_blocking(move || log.reclaim(is_short)).await {
-                tracing::warn!(%error, "failed to compact the log");
-            }
-        }
-        for group in groups {
-            match group.inner().state.reclaim(is_short(&group)).await {
-                // On a short disk, the snapshot must first let go of the files that were replaced.
-                Ok(true) if !is_short(&group) => pause = Duration::ZERO,
-                Ok(_) => {}
-                Err(error) => {
-                    tracing::warn!(group = %group.id(), %error, "failed to compact the state");
-                }
-            }
+        let host = host.clone();
+        let has_more = run_blocking(move || reclaim_once(&host, &groups)).await.unwrap_or_else(|error| {
+            tracing::warn!(%error, "failed to compact the log or a state");
+            false
+        });
+        pause = if has_more { Duration::ZERO } else { interval };
+    }
+}
+
+/// Takes one step for the log and one for each state, and returns whether the next should follow at once. Blocks.
+fn reclaim_once(host: &Weak<HostInner>, groups: &[Group]) -> bool {
+    if let Some(group) = groups.first()
+        && let Err(error) = group.inner().log.engine().reclaim(is_short(group))
+    {
+        tracing::warn!(%error, "failed to compact the log");
+    }
+    let mut has_more = false;
+    for group in groups.iter().take_while(|_| host.strong_count() > 0) {
+        match group.inner().state.reclaim(is_short(group)) {
+            // On a short disk, the snapshot must first let go of the files that were replaced.
+            Ok(has_worked) => has_more |= has_worked && !is_short(group),
+            Err(error) => tracing::warn!(group = %group.id(), %error, "failed to compact the state"),
         }
     }
+    has_more
 }
 
 async fn shorten_logs(host: &Weak<HostInner>, options: &CompactionOptions) {
@@ -174,7 +181,8 @@ async fn limit_bytes(group: &Group, retention: Retention) -> io::Result<()> {
     // The status may not show a snapshot that has just been built.
     let current = state.snapshots().current_index();
     let covered = current.map_or(0, |index| sizes.up_to(index));
-    let is_wanted = (cut > current && covered < retention.step) || state.pinned_bytes().await? >= retention.step.max(1);
+    let is_wanted = (cut > current && covered < retention.step)
+        || (current.is_some() && state.pinned_bytes().await? >= retention.step.max(1));
     if is_wanted && !group.is_quarantined() && state.has_room_for_snapshot().await? {
         if status.applied > current {
             snapshot(group, current).await;

@@ -22,6 +22,7 @@ use crate::log_engine::GroupLog;
 use crate::membership::{self, Members, MembershipChange, MembershipVersion};
 use crate::metrics::{GroupCounters, GroupMetrics};
 use crate::options::ProposalOptions;
+use crate::peer_timers::PeerTimers;
 use crate::proposer::{Proposed, Proposer};
 use crate::quarantine::QUARANTINED;
 use crate::raft::RaftHandle;
@@ -79,6 +80,7 @@ pub(crate) struct GroupInner {
     pub(crate) lease: Arc<Lease>,
     pub(crate) history: Arc<HistoryCheck>,
     pub(crate) publisher: Publisher,
+    _peer_timers: PeerTimers,
     /// Whether a rebuilt replica has taken the place of this one. Locked during each step of the rebuild.
     pub(crate) is_replaced: tokio::sync::Mutex<bool>,
     /// Whether the Raft was stopped for that, which is no failure.
@@ -104,6 +106,7 @@ impl GroupInner {
         Self {
             id,
             publisher: Publisher::start(&raft, leadership, runtime),
+            _peer_timers: PeerTimers::start(raft.clone(), peers.has_peers.clone(), runtime),
             raft,
             log,
             state,

@@ -75,6 +75,9 @@ pub(crate) struct HostInner {
 
 impl Drop for HostInner {
     fn drop(&mut self) {
+        // The tasks that wait for these events then find the host gone.
+        let _ = self.peers.has_peers.set(());
+        self.log.commit_moved().notify_one();
         // The last handle may go inside an async task, where a runtime must not be waited for.
         if let Some(runtime) = self.own_runtime.lock().take() {
             runtime.shutdown_background();
@@ -107,6 +110,7 @@ impl Host {
             addresses: RwLock::default(),
             silent: RwLock::default(),
             detector: FailureDetector::default(),
+            has_peers: Arc::default(),
             room: room.clone(),
             raft: options.raft.clone(),
             transfer: options.transfer.clone(),
@@ -127,8 +131,8 @@ impl Host {
             options,
         });
         let compaction = inner.runtime.spawn(compaction::run(Arc::downgrade(&inner), inner.options.compaction.clone()));
-        let check = inner.runtime.spawn(check_quorum::run(Arc::downgrade(&inner), inner.options.raft.clone()));
-        let commits = inner.runtime.spawn(commit_sync::run(Arc::downgrade(&inner)));
+        let check = inner.spawn_for_peers(check_quorum::run(Arc::downgrade(&inner), inner.options.raft.clone()));
+        let commits = inner.runtime.spawn(commit_sync::run(Arc::downgrade(&inner), inner.log.commit_moved()));
         *inner.tasks.lock() = vec![("raft-compaction", compaction), ("raft-quorum", check), ("raft-commits", commits)];
         Ok(Self { inner })
     }
@@ -144,7 +148,7 @@ impl Host {
         let inner = &self.inner;
         inner.fast_failover.call_once(|| {
             let detector =
-                inner.runtime.spawn(failure_detector::run(Arc::downgrade(inner), inner.options.raft.clone()));
+                inner.spawn_for_peers(failure_detector::run(Arc::downgrade(inner), inner.options.raft.clone()));
             inner.tasks.lock().push(("raft-failover", detector));
         });
     }
@@ -234,6 +238,8 @@ impl Host {
         let opened = self.inner.runtime.spawn(async move { inner.open(id, state).await });
         let group = opened.await.map_err(|_| HostError::Stopped)??;
         self.inner.groups.write().insert(id, group.clone());
+        // The position that the group has recovered may not be synced.
+        self.inner.log.commit_moved().notify_one();
         Ok(group)
     }
 
@@ -328,6 +334,15 @@ impl HostInner {
 
     pub(crate) fn groups(&self) -> Vec<Group> {
         self.groups.read().values().cloned().collect()
+    }
+
+    /// Runs `task` once a group has another member.
+    fn spawn_for_peers(&self, task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
+        let has_peers = self.peers.has_peers.clone();
+        self.runtime.spawn(async move {
+            has_peers.wait().await;
+            task.await;
+        })
     }
 
     fn snapshot_dir(&self, id: GroupId) -> PathBuf {

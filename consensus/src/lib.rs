@@ -68,6 +68,7 @@ mod options;
 mod peer_handler;
 mod peer_network;
 mod peer_service;
+mod peer_timers;
 mod pending_answers;
 mod proposer;
 mod quarantine;

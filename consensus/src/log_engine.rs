@@ -84,6 +84,7 @@ struct Engine {
     poison: Arc<Poison>,
     counters: Arc<Counters>,
     groups: Mutex<BTreeMap<GroupId, SharedGroup>>,
+    commit_moved: Arc<Notify>,
     drive: Drive,
     options: LogOptions,
 }
@@ -144,8 +145,8 @@ impl LogEngine {
             unsynced: false,
         };
         let drive = drive(writer, queue.clone())?;
-        let groups = Mutex::new(groups);
-        Ok(Self { engine: Arc::new(Engine { queue, disk, poison, counters, groups, drive, options }) })
+        let (groups, commit_moved) = (Mutex::new(groups), Arc::default());
+        Ok(Self { engine: Arc::new(Engine { queue, disk, poison, counters, groups, commit_moved, drive, options }) })
     }
 
     /// The log of a group; empty if this node never had it.
@@ -189,6 +190,11 @@ impl LogEngine {
             }
             failed.await;
         }
+    }
+
+    /// Notifies one waiter when a group has a new commit position.
+    pub(crate) fn commit_moved(&self) -> Arc<Notify> {
+        self.engine.commit_moved.clone()
     }
 
     /// The counters since the logs were opened.

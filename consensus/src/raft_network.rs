@@ -27,6 +27,7 @@ use crate::failure_detector::FailureDetector;
 use crate::history_check::HistoryCheck;
 use crate::metrics::GroupCounters;
 use crate::peer_network::{ClusterId, Lane, Parties, PeerError, PeerNetwork, PeerRequest};
+use crate::peer_timers::HasPeers;
 use crate::snapshot::{SnapshotData, SnapshotStore};
 use crate::snapshot_transfer;
 use crate::straggler::Straggler;
@@ -50,6 +51,7 @@ pub(crate) struct PeerContext {
     /// Groups and terms in which this node sends no heartbeats for now, see `check_quorum`.
     pub(crate) silent: RwLock<BTreeSet<(GroupId, u64)>>,
     pub(crate) detector: FailureDetector,
+    pub(crate) has_peers: HasPeers,
     pub(crate) room: Arc<SharedRoom>,
     pub(crate) raft: RaftOptions,
     pub(crate) transfer: TransferOptions,

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU8, Ordering::SeqCst};
 
 use openraft::async_runtime::WatchReceiver;
 
+use crate::peer_timers::has_other_member;
 use crate::raft::RaftHandle;
 
 const UNKNOWN: u8 = 0;
@@ -30,8 +31,7 @@ impl SoleMember {
         }
         let metrics = raft.server_metrics();
         let metrics = metrics.borrow_watched();
-        let mut members = metrics.membership_config.membership().nodes();
-        let found = match members.any(|(node, _)| *node != metrics.id) {
+        let found = match has_other_member(&metrics) {
             true => NOT_ALONE,
             false if metrics.state.is_leader() => ALONE,
             false => UNKNOWN,

@@ -206,14 +206,10 @@ impl StateMachineStore {
         .await
     }
 
-    /// See [`StateMachine::reclaim`].
-    pub(crate) async fn reclaim(&self, is_short: bool) -> io::Result<bool> {
-        let shared = self.shared.clone();
-        blocking(move || {
-            let _beside_apply = shared.replacing.read();
-            shared.state_machine.reclaim(is_short)
-        })
-        .await
+    /// See [`StateMachine::reclaim`]. Blocks.
+    pub(crate) fn reclaim(&self, is_short: bool) -> io::Result<bool> {
+        let _beside_apply = self.shared.replacing.read();
+        self.shared.state_machine.reclaim(is_short)
     }
 }
 

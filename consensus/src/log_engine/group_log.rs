@@ -323,7 +323,9 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
                 state.chain.commit(committed.index);
             }
             Some(Operation::Committed { log_id: committed })
-        })
+        })?;
+        self.engine.commit_moved.notify_one();
+        Ok(())
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogId>, io::Error> {

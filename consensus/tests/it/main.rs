@@ -13,3 +13,4 @@ mod t50_refusals;
 mod t60_partitions;
 mod t70_fast_failover;
 mod t80_disk_snapshots;
+mod t90_idle;
