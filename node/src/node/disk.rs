@@ -102,7 +102,7 @@ async fn keep_ballasts(ballasts: Arc<[Ballast]>) {
         {
             tracing::warn!(%error, "failed to resize the ballast file");
         }
-        tokio::time::sleep(PAUSE).await;
+        yunbase_jobs::pause(PAUSE).await;
     }
 }
 
@@ -111,7 +111,7 @@ async fn keep_ballasts(ballasts: Arc<[Ballast]>) {
 async fn report_stuck(router: Arc<Router>, log: LogEngine, failed: watch::Sender<Option<String>>) {
     let mut checks = 0;
     loop {
-        tokio::time::sleep(PAUSE).await;
+        yunbase_jobs::pause(PAUSE).await;
         let (groups, log) = (router.groups(), log.clone());
         let is_stuck = tokio::task::spawn_blocking(move || {
             log.is_stuck() || groups.iter().any(|group| group.database().is_stuck())
@@ -132,7 +132,7 @@ async fn reopen_chunk_disks(chunks: Store, failed: watch::Sender<Option<String>>
     let mut were_short = BTreeSet::new();
     let mut pause = Duration::ZERO;
     loop {
-        tokio::time::sleep(std::mem::replace(&mut pause, CHUNK_DISKS_PAUSE)).await;
+        yunbase_jobs::pause(std::mem::replace(&mut pause, CHUNK_DISKS_PAUSE)).await;
         let status = chunks.status().await;
         for disk in status.disks {
             let (reason, was_open) = match disk.state {

@@ -12,7 +12,7 @@ mod supervisor;
 #[cfg(test)]
 mod tests;
 
-pub use pause::pause;
+pub use pause::{pause, pause_end};
 pub use periodic::{Every, every};
 pub use record::{State, Status};
 pub use supervisor::Supervisor;

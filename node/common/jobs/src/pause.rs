@@ -5,15 +5,25 @@ use std::time::Duration;
 
 use tokio::time::{Instant, Sleep, sleep_until};
 
-const GRID: Duration = Duration::from_millis(100);
+/// A pause ends on a multiple of the longest of these that fits into it, or else of a fraction of the shortest.
+const GRIDS: [Duration; 3] = [Duration::from_millis(250), Duration::from_millis(500), Duration::from_secs(1)];
 static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
 
-/// Sleeps for `longest`, or for up to 100 ms less if that is at least 100 ms.
+/// Sleeps for at most `longest`. A single pause can be much shorter, so it is no backoff.
 pub fn pause(longest: Duration) -> Sleep {
+    sleep_until(pause_end(longest))
+}
+
+/// When a [`pause`] that begins now ends.
+pub fn pause_end(longest: Duration) -> Instant {
     let origin = *ORIGIN;
     let end = Instant::now() + longest;
-    let excess = if longest < GRID { 0 } else { (end - origin).as_nanos() % GRID.as_nanos() };
-    sleep_until(end - Duration::from_nanos_u128(excess))
+    if longest.is_zero() {
+        return end;
+    }
+    let grid = GRIDS.into_iter().rfind(|grid| *grid <= longest).unwrap_or(GRIDS[0]).as_nanos();
+    let step = grid.div_ceil(grid.div_ceil(longest.as_nanos()));
+    end - Duration::from_nanos_u128((end - origin).as_nanos() % grid % step)
 }
 
 #[cfg(test)]
@@ -24,11 +34,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn loops_that_begin_apart_wake_together() {
-        let loops = [100, 100, 250, 300, 500, 1000].into_iter().zip(0..).map(|(interval_ms, place)| {
+        let start = Instant::now();
+        let loops = [90, 100, 250, 300, 500, 1000].into_iter().zip(0..).map(|(interval_ms, place)| {
             tokio::spawn(async move {
                 tokio::time::sleep(Duration::from_millis(7 * place)).await;
                 let mut wakes = Vec::new();
-                for _ in 0..3000 / interval_ms {
+                while start.elapsed() < Duration::from_secs(3) {
                     let began = Instant::now();
                     pause(Duration::from_millis(interval_ms)).await;
                     assert!(began.elapsed() <= Duration::from_millis(interval_ms + 1));
@@ -41,6 +52,6 @@ mod tests {
         for task in Vec::from_iter(loops) {
             wakes.extend(task.await.unwrap());
         }
-        assert_eq!(wakes.len(), 30);
+        assert_eq!(wakes.len(), 36);
     }
 }

@@ -88,6 +88,7 @@ pub struct Router {
     map_copied_at: tokio::sync::Mutex<Option<Instant>>,
     map_lease: map_lease::MapLease,
     groups: RwLock<HashMap<GroupId, Arc<GroupRuntime>>>,
+    added_groups: tokio::sync::watch::Sender<()>,
     contacts: RwLock<HashMap<GroupId, Arc<Contact>>>,
     forward: ForwardPool,
     sessions: SessionPool,
@@ -113,6 +114,7 @@ impl Router {
             map_copied_at: tokio::sync::Mutex::default(),
             map_lease: map_lease::MapLease::new(Instant::now()),
             groups: RwLock::default(),
+            added_groups: tokio::sync::watch::Sender::new(()),
             contacts: RwLock::default(),
             forward,
             sessions: SessionPool::default(),
@@ -131,6 +133,7 @@ impl Router {
     /// Makes a group of this node known.
     pub fn add_group(self: &Arc<Self>, group: Arc<GroupRuntime>) {
         self.groups.write().insert(group.id(), group);
+        self.added_groups.send_replace(());
     }
 
     /// Forgets a group that is about to be closed. Its requests go to other nodes.

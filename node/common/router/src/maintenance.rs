@@ -1,6 +1,8 @@
 //! Background maintenance. Leaders build indexes and remove expired documents incrementally, and every node monitors
 //! its groups for failure.
 
+mod changes;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use yunbase_base::call::KeyDirectory as _;
@@ -16,12 +18,14 @@ use futures::future::BoxFuture;
 use tokio::sync::watch;
 use yunbase_consensus::{Admission, LogEngine, Role};
 use yunbase_insight::space::Room;
+use yunbase_jobs::pause_end;
 
+use self::changes::Changes;
 use crate::Router;
 use crate::group_runtime::{Attempt, GroupRuntime};
 
-/// Pause between looks while nothing is to be done.
-const PAUSE: Duration = Duration::from_millis(100);
+/// Pause between checks for a stopped group while nothing changes.
+const IDLE_PAUSE: Duration = Duration::from_secs(1);
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause between looks for expired documents. Each look takes at most one step of each time-to-live index, so this is
 /// also the pace at which a backlog is worked off.
@@ -39,13 +43,14 @@ const DRILL_PAUSE_MAX: Duration = Duration::from_secs(2);
 /// Runs until `stop` says so. `retention` is the clock by which documents expire and dropped collections are purged.
 pub fn run(router: Arc<Router>, retention: Arc<dyn Clock>, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        let mut next_expiry = Instant::now();
+        let mut next_expiry = tokio::time::Instant::now();
         let mut next_drill_step = Instant::now();
         let mut turn = 0_usize;
         loop {
-            let expires = Instant::now() >= next_expiry;
+            let mut changes = Changes::of(&router);
+            let expires = tokio::time::Instant::now() >= next_expiry;
             if expires {
-                next_expiry = Instant::now() + EXPIRY_PAUSE;
+                next_expiry = pause_end(EXPIRY_PAUSE);
                 turn = turn.wrapping_add(1);
                 router.rates.advance(Instant::now());
             }
@@ -54,10 +59,14 @@ pub fn run(router: Arc<Router>, retention: Arc<dyn Clock>, mut stop: watch::Rece
                 if group.is_leader() {
                     if group.group().update_admission() == Admission::All {
                         raise_level(&group, router.map.lifecycle().level()).await;
+                    } else {
+                        changes.poll();
                     }
                     let has_calls = router.recorder().cluster_has_calls();
                     builds |= build_indexes(&group, router.recorder().room(), has_calls).await;
-                    if has_calls && Instant::now() >= next_drill_step {
+                    if Instant::now() < next_drill_step {
+                        changes.poll();
+                    } else if has_calls {
                         let pause = build_for_drill(&group, router.recorder().room()).await;
                         next_drill_step = Instant::now() + pause;
                     }
@@ -67,9 +76,9 @@ pub fn run(router: Arc<Router>, retention: Arc<dyn Clock>, mut stop: watch::Rece
                     }
                 }
             }
-            let pause = if builds { Duration::ZERO } else { PAUSE };
             tokio::select! {
-                () = yunbase_jobs::pause(pause) => {}
+                () = yunbase_jobs::pause(Duration::ZERO), if builds => {}
+                () = changes.wait(next_expiry) => {}
                 _ = stop.wait_for(|stopping| *stopping) => return,
             }
         }
@@ -90,6 +99,7 @@ pub fn watch_groups(
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         loop {
+            let changes = Changes::of(&router);
             for group in router.groups() {
                 // A group that has left the router was closed on purpose.
                 if let Some(reason) = broken(&group)
@@ -101,7 +111,7 @@ pub fn watch_groups(
                 }
             }
             tokio::select! {
-                () = yunbase_jobs::pause(PAUSE) => {}
+                () = changes.wait(pause_end(IDLE_PAUSE)) => {}
                 _ = stop.wait_for(|stopping| *stopping) => return,
             }
         }

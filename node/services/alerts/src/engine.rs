@@ -150,7 +150,7 @@ impl Alerts {
         let (mut election, mut decider) = (Election::default(), Decider::new(delay));
         let mut receivers = Vec::new();
         loop {
-            tokio::time::sleep((delay / 4).clamp(PAUSE_MIN, ROUND_PAUSE_MAX)).await;
+            yunbase_jobs::pause((delay / 4).clamp(PAUSE_MIN, ROUND_PAUSE_MAX)).await;
             if !self.own.map.get().nodes.contains_key(&node) {
                 continue;
             }

@@ -93,7 +93,7 @@ impl Checker {
         let group = &*group;
         let (mut period, mut settled) = (self.period(), None);
         loop {
-            tokio::time::sleep(PAUSE).await;
+            yunbase_jobs::pause(PAUSE).await;
             if self.peers.router().group(group.id()).is_none() {
                 return group.id();
             }

@@ -30,7 +30,7 @@ use crate::peer::PeerCalls;
 use crate::votes::keep_sole_voter;
 
 /// How often the leader of group 0 checks whether a removal can finish.
-const PAUSE: Duration = Duration::from_millis(300);
+const PAUSE: Duration = Duration::from_millis(250);
 
 /// Why a removal was refused. Nothing has changed.
 #[derive(Debug, thiserror::Error)]

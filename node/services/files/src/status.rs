@@ -35,7 +35,7 @@ impl StatusBoard {
                     self.last.store(Arc::new(look(&files).await));
                     // Node removal waits for the results of replica checks, so refresh as soon as they change.
                     tokio::select! {
-                        _ = tokio::time::timeout(INTERVAL, audits.changed()) => {}
+                        _ = tokio::time::timeout_at(yunbase_jobs::pause_end(INTERVAL), audits.changed()) => {}
                         () = files.auditor().joined.notified() => {}
                     }
                 }

@@ -48,6 +48,8 @@ struct Inner {
     clock: Arc<dyn Clock>,
     node: u64,
     waiting: Mutex<Waiting>,
+    /// There is a call to write.
+    queued: Notify,
     /// There is a batch's worth of calls.
     full: Notify,
     written: AtomicU32,
@@ -117,6 +119,7 @@ impl CallLog {
             clock,
             node,
             waiting: Mutex::default(),
+            queued: Notify::new(),
             full: Notify::new(),
             written: AtomicU32::new(0),
         }))
@@ -140,6 +143,7 @@ impl CallLog {
         };
         let mut waiting = self.0.waiting.lock();
         waiting.push(entry);
+        self.0.queued.notify_one();
         if waiting.bytes >= LOG_BATCH_BYTES {
             self.0.full.notify_one();
         }
@@ -148,8 +152,12 @@ impl CallLog {
     /// Writes until the node stops, then flushes.
     pub(crate) async fn run(self, mut stopping: watch::Receiver<bool>) {
         loop {
+            let batched = async {
+                self.0.queued.notified().await;
+                tokio::time::sleep(LOG_PAUSE).await;
+            };
             let stops = tokio::select! {
-                () = yunbase_jobs::pause(LOG_PAUSE) => false,
+                () = batched => false,
                 () = self.0.full.notified() => false,
                 _ = stopping.wait_for(|stopping| *stopping) => true,
             };
@@ -197,6 +205,9 @@ impl CallLog {
         }
         let is_written = left.is_empty();
         self.0.waiting.lock().put_back(left);
+        if !is_written {
+            self.0.queued.notify_one();
+        }
         is_written
     }
 

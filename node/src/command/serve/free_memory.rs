@@ -8,7 +8,7 @@ pub(super) async fn release() {
     tokio::spawn(glibc::release());
     // By itself, mimalloc releases memory only while it is busy, so an idle node would keep its peak.
     loop {
-        tokio::time::sleep(Duration::from_secs(1)).await;
+        yunbase_jobs::pause(Duration::from_secs(1)).await;
         mimalloc::collect(false);
     }
 }

@@ -16,6 +16,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout_at};
+use yunbase_jobs::pause_end;
 use yunbase_load::{Bottleneck, Forecast, Processors};
 
 use self::group::Group;
@@ -126,16 +127,16 @@ impl Pool {
         let (sweeper, queued) = (Arc::downgrade(&pool), pool.queued.clone());
         let every = (pool.limits.idle_max / 4).clamp(Duration::from_millis(10), SWEEP_EVERY);
         tokio::spawn(async move {
-            let (mut sweep_at, mut has_queue) = (Instant::now() + every, false);
+            let (mut sweep_at, mut has_queue) = (pause_end(every), false);
             loop {
-                if has_queue || timeout_at(sweep_at.into(), queued.notified()).await.is_ok() {
+                if has_queue || timeout_at(sweep_at, queued.notified()).await.is_ok() {
                     sleep(GROW_AFTER).await;
                 }
                 let Some(pool) = sweeper.upgrade() else {
                     return;
                 };
-                if sweep_at <= Instant::now() {
-                    sweep_at = Instant::now() + every;
+                if sweep_at <= tokio::time::Instant::now() {
+                    sweep_at = pause_end(every);
                     pool.sweep();
                 }
                 has_queue = pool.schedule(&mut pool.state.lock());

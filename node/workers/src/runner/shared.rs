@@ -221,7 +221,7 @@ impl Shared {
 
     async fn sweep_regularly(shared: Weak<Self>) {
         loop {
-            tokio::time::sleep(SWEEP_EVERY).await;
+            yunbase_jobs::pause(SWEEP_EVERY).await;
             let Some(shared) = shared.upgrade() else {
                 return;
             };

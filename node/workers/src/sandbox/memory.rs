@@ -118,10 +118,9 @@ fn loan() -> Loan<'static> {
     Loan { unused_mib: &UNUSED_MIB, mib: 0 }
 }
 
-/// Waits for as long as a worker needs to use up `left_kib`.
-async fn pause(left_kib: u64) {
-    let wait = Duration::from_millis(left_kib / bounds::FILL_KIB_PER_MS);
-    tokio::time::sleep(wait.clamp(bounds::WATCH_MIN, bounds::WATCH_MAX)).await;
+/// How long a worker needs to use up `left_kib`.
+fn fill_time(left_kib: u64) -> Duration {
+    Duration::from_millis(left_kib / bounds::FILL_KIB_PER_MS).clamp(bounds::WATCH_MIN, bounds::WATCH_MAX)
 }
 
 /// Adjusts the limit of a control group to the files in `/tmp`, as long as the group exists.
@@ -130,7 +129,7 @@ pub(super) async fn follow_tmp(group: Weak<Group>, tmp: Tmp, memory_mib: u32) {
     let mut applied_mib = 0;
     loop {
         // Node.js itself holds much of the limit, and how much is not known here.
-        pause((u64::from(memory_mib) << 10) / 4).await;
+        yunbase_jobs::pause(fill_time((u64::from(memory_mib) << 10) / 4)).await;
         let wanted = used_kib(&tmp) >> 10;
         // Nothing is returned before the kernel has accepted the lower limit.
         loan.resize(wanted.max(applied_mib));
@@ -162,7 +161,7 @@ pub(super) async fn exceeded(keeper: u32, tmp: Tmp, memory_mib: u32, watched: Ar
             watched.is_over.store(true, Ordering::Relaxed);
             return;
         };
-        pause(left_kib).await;
+        tokio::time::sleep(fill_time(left_kib)).await;
     }
 }
 

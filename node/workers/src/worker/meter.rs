@@ -27,7 +27,7 @@ impl Worker {
 async fn follow(charge: Weak<Charge>, gauge: Gauge, activity: Arc<Activity>) {
     let (mut computed, mut skipped) = (None, 0);
     loop {
-        tokio::time::sleep(MEMORY_LOOK_EVERY).await;
+        yunbase_jobs::pause(MEMORY_LOOK_EVERY).await;
         let Some(charge) = charge.upgrade() else {
             return;
         };

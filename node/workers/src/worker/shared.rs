@@ -199,7 +199,7 @@ impl Session<'_> {
                     may_take = true;
                     let is_watched = !self.late.is_empty();
                     let pause = if is_watched { BUSY_TICK } else { IDLE_TICK };
-                    tick.as_mut().reset((Instant::now() + pause).into());
+                    tick.as_mut().reset(yunbase_jobs::pause_end(pause));
                 }
             }
         }

@@ -40,8 +40,8 @@ impl Disk {
         let (syncs, batch) = (self.log.stats().syncs, self.log.batch_in_progress());
         let has_synced = syncs != self.syncs;
         self.idle_ticks = if has_synced { 0 } else { self.idle_ticks % IDLE_TICKS_MAX + 1 };
-        let sent = self.tester.try_send(may_test && self.idle_ticks == IDLE_TICKS_MAX);
-        let is_waiting = matches!(sent, Err(TrySendError::Full(_))) || (batch.is_some() && batch == self.batch);
+        let sent = may_test.then(|| self.tester.try_send(self.idle_ticks == IDLE_TICKS_MAX));
+        let is_waiting = matches!(sent, Some(Err(TrySendError::Full(_)))) || (batch.is_some() && batch == self.batch);
         self.stalled_ticks = if is_waiting && !has_synced { self.stalled_ticks.saturating_add(1) } else { 0 };
         (self.syncs, self.batch) = (syncs, batch);
         self.stalled_ticks

@@ -48,8 +48,11 @@ impl Mover {
     pub fn run(self, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let (mut running, mut names) = (FuturesUnordered::new(), HashSet::new());
+            let mut maps = self.map.watch();
             loop {
+                let mut has_moves = false;
                 for open in self.map.lifecycle().layout.open_moves() {
+                    has_moves = true;
                     // An interrupted attempt may have left a fence, so it never waits for its turn.
                     if (running.len() < COPIES_MAX || open.state == MoveState::Copying)
                         && let Some(source) = self.router.group(GroupId(open.from))
@@ -61,7 +64,8 @@ impl Mover {
                 }
                 tokio::select! {
                     Some(env) = running.next() => drop(names.remove(&env)),
-                    () = yunbase_jobs::pause(POLL) => {}
+                    () = yunbase_jobs::pause(POLL), if has_moves => {}
+                    Ok(()) = maps.changed(), if !has_moves => {}
                     _ = stop.wait_for(|stopping| *stopping) => return,
                 }
             }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use yunbase_chunkstore::UploadId;
 use yunbase_jobs::every;
 
@@ -22,18 +22,24 @@ pub(super) const MESSAGE_UPLOADS_MAX: usize = 4096;
 
 /// Finished uploads that have not been announced to other nodes.
 #[derive(Default)]
-pub(super) struct Releases(Mutex<Vec<UploadId>>);
+pub(super) struct Releases {
+    waiting: Mutex<Vec<UploadId>>,
+    added: Notify,
+}
 
 impl Releases {
     pub(super) fn add(&self, upload: UploadId) {
-        let mut waiting = self.0.lock();
+        let mut waiting = self.waiting.lock();
         if waiting.len() < WAITING_MAX {
             waiting.push(upload);
         }
+        self.added.notify_one();
     }
 
-    fn take(&self) -> Vec<UploadId> {
-        std::mem::take(&mut self.0.lock())
+    /// Waits until an upload has been added.
+    async fn take(&self) -> Vec<UploadId> {
+        self.added.notified().await;
+        std::mem::take(&mut self.waiting.lock())
     }
 }
 
@@ -41,7 +47,7 @@ impl Releases {
 pub fn run(blobs: Blobs, stopping: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let pass = || async {
-            let ended = blobs.inner.releases.take();
+            let ended = blobs.inner.releases.take().await;
             for part in ended.chunks(MESSAGE_UPLOADS_MAX) {
                 blobs.announce(part).await;
             }

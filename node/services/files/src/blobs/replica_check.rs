@@ -39,7 +39,7 @@ const QUIET_INTERVALS: u32 = 144;
 /// Interval between probes of leaving nodes, so that a live one is not taken for dead during a long audit.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval between checks whether an audit is due.
-const POLL_INTERVAL: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// What an audit has found so far.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -170,7 +170,7 @@ impl Auditor {
             };
             let listening = async {
                 loop {
-                    tokio::time::sleep(PROBE_INTERVAL).await;
+                    yunbase_jobs::pause(PROBE_INTERVAL).await;
                     self.older_uploads(&self.blobs.leaving()).await;
                 }
             };
@@ -228,13 +228,13 @@ impl Auditor {
             if self.rechecks.lock().observe(view, Instant::now()) {
                 self.joined.notify_one();
             }
-            let _ = tokio::time::timeout(POLL_INTERVAL, maps.changed()).await;
+            let _ = tokio::time::timeout_at(yunbase_jobs::pause_end(POLL_INTERVAL), maps.changed()).await;
         }
     }
 
     async fn recheck_due(&self) {
         while !self.rechecks.lock().is_due(Instant::now()) {
-            tokio::time::sleep(POLL_INTERVAL).await;
+            yunbase_jobs::pause(POLL_INTERVAL).await;
         }
     }
 
@@ -251,7 +251,7 @@ impl Auditor {
     /// Waits until an audit could show that files no longer need a leaving node.
     async fn departures_due(&self, lead: &dyn Lead) {
         loop {
-            tokio::time::sleep(POLL_INTERVAL).await;
+            yunbase_jobs::pause(POLL_INTERVAL).await;
             let leaving = self.blobs.leaving();
             if leaving.is_empty() {
                 continue;

@@ -71,7 +71,7 @@ pub(super) async fn follow(background: Arc<Background>, led: Led, log: Arc<Share
                 }
             }
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        yunbase_jobs::pause(LOOK_PAUSE).await;
     }
 }
 

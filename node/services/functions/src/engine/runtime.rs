@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use yunbase_base::failure_kind::LoadFault;
 use yunbase_workers::call::Reason;
 use yunbase_workers::host;
@@ -51,7 +51,7 @@ impl Engine {
     pub(crate) async fn watch_for_repair(&self) {
         let mut probed = Instant::now();
         loop {
-            sleep(RECHECK_INTERVAL).await;
+            yunbase_jobs::pause(RECHECK_INTERVAL).await;
             let state = self.0.state.lock().await;
             if self.started().is_some() {
                 return;

@@ -79,7 +79,8 @@ pub(super) async fn follow(background: Arc<Background>, led: Led) {
             Duration::from_millis(u64::try_from(left).unwrap_or(0)).min(LOOK_PAUSE)
         });
         // Without a free slot or leadership, there is no reason to wake early.
-        let waits = !leads || running.len() >= TIMERS_AT_ONCE;
+        let waits = !leads || running.len() >= TIMERS_AT_ONCE || pause == LOOK_PAUSE;
+        let wake = if waits { yunbase_jobs::pause(LOOK_PAUSE) } else { tokio::time::sleep(pause) };
         tokio::select! {
             Some(first) = turns.join_next_with_id() => {
                 // Runs that end together share one reload.
@@ -99,7 +100,7 @@ pub(super) async fn follow(background: Arc<Background>, led: Led) {
                     }
                 }
             }
-            () = tokio::time::sleep(if waits { LOOK_PAUSE } else { pause }) => {}
+            () = wake => {}
         }
     }
 }
