@@ -91,9 +91,23 @@ pub(super) fn run(
 
 async fn pass(router: &Router, backups: &LocalCluster, histories: &mut BTreeMap<GroupId, History>) -> Vec<String> {
     let mut errors = Vec::new();
-    for group in router.groups() {
+    // One task for all groups, because each task may start a thread.
+    let groups = router.groups().into_iter();
+    let measured = spawn_blocking(move || Vec::from_iter(groups.map(|group| (group.database().stats(), group))));
+    let measured = match measured.await {
+        Ok(measured) => measured,
+        Err(error) => return vec![format!("failed to measure the change logs: {error}")],
+    };
+    let at = Instant::now();
+    for (stats, group) in measured {
         let id = group.id();
-        if let Err(error) = Box::pin(look(&group, backups, histories.entry(id).or_default())).await {
+        let history = histories.entry(id).or_default();
+        let looked = async {
+            let (stats, is_short) = (stats?, group.group().disk_room() != DiskRoom::Enough);
+            history.observe(at, stats.document_bytes, stats.last_change, is_short);
+            look(&group, backups, history).await
+        };
+        if let Err(error) = Box::pin(looked).await {
             errors.push(format!("failed to shorten the change log of group {id}: {error}"));
         }
     }
@@ -101,10 +115,6 @@ async fn pass(router: &Router, backups: &LocalCluster, histories: &mut BTreeMap<
 }
 
 async fn look(group: &GroupRuntime, backups: &LocalCluster, history: &mut History) -> anyhow::Result<()> {
-    let database = group.database().clone();
-    let stats = spawn_blocking(move || database.stats()).await??;
-    let is_short = group.group().disk_room() != DiskRoom::Enough;
-    history.observe(Instant::now(), stats.document_bytes, stats.last_change, is_short);
     if history.is_discard_due(Instant::now(), group.is_leader() && group.group().is_majority_short()) {
         discard_backlog(group).await?;
     }

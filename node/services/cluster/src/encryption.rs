@@ -8,7 +8,7 @@ use std::time::Duration;
 use bson::doc;
 use futures::future::BoxFuture;
 use tokio::sync::watch;
-use yunbase_base::call::Failure;
+use yunbase_base::call::{Failure, ReadLevel};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::{KEYS, KeyRecord, SETTINGS, SETTINGS_ID, SettingsRecord};
 use yunbase_base::cluster::store::ClusterStore;
@@ -51,7 +51,8 @@ async fn encrypt(store: &ClusterStore, map: &SharedMap, key: &MasterKey) -> Resu
     if map.active_master_key().is_some() {
         // A node that has not yet seen the beginning of encryption may store a key at any time.
         let plain = doc! { "secret": { "$not": { "$regex": "^encrypted:" } } };
-        for kept in store.kept::<KeyRecord>(KEYS, plain).await? {
+        // A stale record fails its commit, and the next pass finds one that the replica lacks.
+        for kept in store.kept_at::<KeyRecord>(ReadLevel::Stale, KEYS, plain).await? {
             let record = kept.record.clone().encrypted(Some(key));
             let mut changes = Changes::default();
             changes.expect_id(KEYS, &record.id, &kept);

@@ -53,7 +53,8 @@ impl ClusterStore {
         self.kept_at(ReadLevel::Linearizable, collection, filter).await
     }
 
-    async fn kept_at<T: DeserializeOwned>(
+    /// The records that match `filter`, read at `read_level`.
+    pub async fn kept_at<T: DeserializeOwned>(
         &self,
         read_level: ReadLevel,
         collection: &str,
