@@ -115,7 +115,11 @@ pub(crate) const KEYS: &[Key] = &[
         "",
         "memory of the node without its workers, which sizes each cache that is not set; `auto` = half of the machine or control group; empty = none",
     ),
-    key("block_cache_mib", "64", "size of the database caches of blocks and documents, shared by all groups"),
+    key(
+        "block_cache_mib",
+        "auto",
+        "size of the database caches of blocks and documents, shared by all groups; `auto` = a share of `memory_mib`, or else of `total_memory_mib`",
+    ),
     key("write_buffer_mib", "64", "size limit of the database write buffers, shared by all groups"),
     // Above what the log may take within the second between two looks, and twice what is in memory and must be flushed.
     key(

@@ -7,10 +7,13 @@ use super::{Config, ConfigError, Layers, Source};
 
 const KEY: &str = "memory_mib";
 const TOTAL_KEY: &str = "total_memory_mib";
+const BLOCK_KEY: &str = "block_cache_mib";
 /// For everything but the three caches: the program, the Raft log, the small fixed caches and requests in progress.
 const RESERVED_MIB: usize = 320;
 const BUDGET_MIB_MIN: usize = 512;
 const BLOCK_CACHE_MIB_MIN: usize = 16;
+/// The bounds of the database caches without `memory_mib`, when the node may share its machine.
+const BLOCK_CACHE_MIB_AUTO: (usize, usize) = (64, 512);
 /// Write buffers are replayed from the log after a crash, so larger ones make a restart slower.
 const WRITE_BUFFER_MIB_MAX: usize = 256;
 
@@ -33,7 +36,11 @@ impl Caches {
         let write_buffer_mib = size("write_buffer_mib", &|all| (all / 4).min(WRITE_BUFFER_MIB_MAX))?;
         let chunk_mib = size("chunk_cache_mib", &|all| all / 8)?;
         let others = write_buffer_mib + chunk_mib;
-        let block_mib = size("block_cache_mib", &|all| all.saturating_sub(others).max(BLOCK_CACHE_MIB_MIN))?;
+        let block_mib = match (layers.text(BLOCK_KEY), shared) {
+            ("auto", Some(shared)) => shared.saturating_sub(others).max(BLOCK_CACHE_MIB_MIN),
+            ("auto", None) => block_share_mib(total_mib(layers)?.unwrap_or(0) as usize),
+            _ => layers.parse::<u32>(BLOCK_KEY)? as usize,
+        };
         if let Some(shared) = shared.filter(|shared| block_mib + others > *shared) {
             let reason = format!(
                 "the caches take {} MiB, but the budget leaves {shared} MiB for them; raise it, or lower `block_cache_mib`, `write_buffer_mib` or `chunk_cache_mib`",
@@ -43,6 +50,13 @@ impl Caches {
         }
         Ok(Self { block_mib, write_buffer_mib, chunk_mib })
     }
+}
+
+/// A quarter of what exceeds the smallest budget. On a machine of 2 GiB, that holds 100,000 orders and their indexes, and leaves room
+/// for 100 busy functions.
+fn block_share_mib(total_mib: usize) -> usize {
+    let (least, most) = BLOCK_CACHE_MIB_AUTO;
+    (total_mib.saturating_sub(BUDGET_MIB_MIN) / 4).clamp(least, most)
 }
 
 /// The memory of the node and its workers together. `None` if the size of the machine is unknown.
@@ -128,11 +142,15 @@ mod tests {
 
     #[test]
     fn a_budget_sizes_the_caches_that_are_not_set() {
-        assert_eq!(sizes(&[]), Ok([64, 64, 64]));
+        for (total, block_mib) in [("512", 64), ("768", 64), ("1536", 256), ("48000", 512)] {
+            assert_eq!(sizes(&[(TOTAL_KEY, total)]), Ok([block_mib, 64, 64]), "{total}");
+        }
+        assert_eq!(sizes(&[(TOTAL_KEY, "1536"), (BLOCK_KEY, "64")]), Ok([64, 64, 64]));
+        assert_eq!(sizes(&[(KEY, "512"), (BLOCK_KEY, "auto")]), Ok([120, 48, 24]));
         assert_eq!(sizes(&[(KEY, "512")]), Ok([120, 48, 24]));
         assert_eq!(sizes(&[(KEY, "4096")]), Ok([3048, 256, 472]));
         assert_eq!(sizes(&[(KEY, "512"), ("chunk_cache_mib", "64")]), Ok([80, 48, 64]));
-        let error = sizes(&[(KEY, "512"), ("block_cache_mib", "200")]).unwrap_err();
+        let error = sizes(&[(KEY, "512"), (BLOCK_KEY, "200")]).unwrap_err();
         assert!(error.contains("272 MiB") && error.contains("192 MiB"), "{error}");
         for invalid in ["511", "2G", "-1"] {
             assert!(sizes(&[(KEY, invalid)]).unwrap_err().contains("at least 512"));
