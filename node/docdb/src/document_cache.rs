@@ -5,7 +5,7 @@
 //! a reader finds, and that is not newer than its generation, has not changed since the reader began. It equals what RocksDB would
 //! return, also from a snapshot.
 
-use std::hash::{BuildHasher as _, RandomState};
+use std::hash::{BuildHasher as _, BuildHasherDefault, Hash, Hasher, RandomState};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 
@@ -18,18 +18,49 @@ const SHARDS: usize = 64;
 /// Copying a larger document costs more than finding it in RocksDB.
 const DOCUMENT_BYTES_MAX: usize = 16 << 10;
 /// What the map and the allocator need for an entry.
-const ENTRY_OVERHEAD_BYTES: usize = 160;
+const ENTRY_OVERHEAD_BYTES: usize = 168;
 
-#[derive(PartialEq, Eq, Hash)]
-struct Key(u64, Box<[u8]>);
+/// A key of one store. It carries its hash, which chooses the shard and the place in it, and which an eviction needs again.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Hashed<B> {
+    hash: u64,
+    store: u64,
+    bytes: B,
+}
 
-/// Hashes like [`Key`].
-#[derive(Hash)]
-struct KeyRef<'a>(u64, &'a [u8]);
+type Key = Hashed<Box<[u8]>>;
+type KeyRef<'a> = Hashed<&'a [u8]>;
+
+impl<B> Hashed<B> {
+    /// The table of a shard uses the lowest and the highest bits.
+    fn shard(&self) -> usize {
+        (self.hash >> 32) as usize % SHARDS
+    }
+}
+
+impl<B> Hash for Hashed<B> {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        state.write_u64(self.hash);
+    }
+}
 
 impl Equivalent<Key> for KeyRef<'_> {
     fn equivalent(&self, key: &Key) -> bool {
-        self.0 == key.0 && self.1 == &*key.1
+        self.store == key.store && self.bytes == &*key.bytes
+    }
+}
+
+/// Returns the hash that a key carries.
+#[derive(Default)]
+struct Prehashed(u64);
+
+impl Hasher for Prehashed {
+    fn write(&mut self, bytes: &[u8]) {
+        self.0 = bytes.first_chunk().map_or(0, |hash| u64::from_ne_bytes(*hash));
+    }
+
+    fn finish(&self) -> u64 {
+        self.0
     }
 }
 
@@ -43,11 +74,11 @@ struct Bytes;
 
 impl Weighter<Key, Entry> for Bytes {
     fn weight(&self, key: &Key, entry: &Entry) -> u64 {
-        (key.1.len() + entry.document.len() + ENTRY_OVERHEAD_BYTES) as u64
+        (key.bytes.len() + entry.document.len() + ENTRY_OVERHEAD_BYTES) as u64
     }
 }
 
-type Shard = unsync::Cache<Key, Entry, Bytes>;
+type Shard = unsync::Cache<Key, Entry, Bytes, BuildHasherDefault<Prehashed>>;
 
 /// The number of a write to one store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,7 +94,9 @@ pub(crate) struct CacheMemory {
 impl CacheMemory {
     pub(crate) fn new(bytes: usize) -> Arc<Self> {
         let bytes = bytes / SHARDS;
-        let shard = |_| Mutex::new(Shard::with_weighter(bytes as u64, Bytes));
+        let shard = |_| {
+            Mutex::new(Shard::with(bytes as u64, Bytes, BuildHasherDefault::new(), unsync::DefaultLifecycle::default()))
+        };
         Arc::new(Self {
             shards: (0..SHARDS).map(shard).collect(),
             hasher: RandomState::new(),
@@ -74,10 +107,6 @@ impl CacheMemory {
     pub(crate) fn used_bytes(&self) -> usize {
         let weights = self.shards.iter().map(|shard| shard.lock().weight());
         weights.sum::<u64>() as usize
-    }
-
-    fn shard_of(&self, key: &[u8]) -> usize {
-        self.hasher.hash_one(key) as usize % SHARDS
     }
 }
 
@@ -111,18 +140,19 @@ impl DocumentCache {
     }
 
     pub(crate) fn get(&self, reader: Generation, key: &[u8]) -> Option<Vec<u8>> {
-        let shard = self.memory.shards[self.memory.shard_of(key)].lock();
-        let entry = shard.get(&KeyRef(self.store, key))?;
+        let key = self.key(key);
+        let shard = self.memory.shards[key.shard()].lock();
+        let entry = shard.get(&key)?;
         let valid = Generation(self.cleared.load(SeqCst))..=reader;
         valid.contains(&entry.since).then(|| entry.document.to_vec())
     }
 
     /// Keeps a document that a reader has found in RocksDB, unless a write may have changed it since the reader began.
     pub(crate) fn add(&self, reader: Generation, key: &[u8], document: &[u8]) {
-        let at = self.memory.shard_of(key);
-        let mut shard = self.memory.shards[at].lock();
-        if self.changed[at].load(SeqCst) <= reader.0 {
-            self.set(&mut shard, key, Some(document), reader);
+        let key = self.key(key);
+        let mut shard = self.memory.shards[key.shard()].lock();
+        if self.changed[key.shard()].load(SeqCst) <= reader.0 {
+            set(&mut shard, key, Some(document), reader);
         }
     }
 
@@ -148,11 +178,11 @@ impl DocumentCache {
             self.cleared.store(next, SeqCst);
         }
         for (key, document) in batch.family(Family::Docs) {
-            let at = self.memory.shard_of(key);
-            let mut shard = self.memory.shards[at].lock();
-            self.changed[at].store(next, SeqCst);
+            let key = self.key(key);
+            let mut shard = self.memory.shards[key.shard()].lock();
+            self.changed[key.shard()].store(next, SeqCst);
             if !is_stale_mutant(next) {
-                self.set(&mut shard, key, document.as_deref(), Generation(next));
+                set(&mut shard, key, document.as_deref(), Generation(next));
             }
         }
         let written = write();
@@ -174,13 +204,17 @@ impl DocumentCache {
         self.finished.store(generation, SeqCst);
     }
 
-    fn set(&self, shard: &mut Shard, key: &[u8], document: Option<&[u8]>, since: Generation) {
-        // An insert that is too heavy for the shard must not leave the old entry either.
-        shard.remove(&KeyRef(self.store, key));
-        if let Some(document) = document.filter(|document| document.len() <= DOCUMENT_BYTES_MAX) {
-            let document = document.into();
-            shard.insert(Key(self.store, key.into()), Entry { document, since });
-        }
+    fn key<'a>(&self, bytes: &'a [u8]) -> KeyRef<'a> {
+        Hashed { hash: self.memory.hasher.hash_one((self.store, bytes)), store: self.store, bytes }
+    }
+}
+
+fn set(shard: &mut Shard, key: KeyRef<'_>, document: Option<&[u8]>, since: Generation) {
+    // An insert that is too heavy for the shard must not leave the old entry either.
+    shard.remove(&key);
+    if let Some(document) = document.filter(|document| document.len() <= DOCUMENT_BYTES_MAX) {
+        let key = Key { hash: key.hash, store: key.store, bytes: key.bytes.into() };
+        shard.insert(key, Entry { document: document.into(), since });
     }
 }
 
