@@ -1,4 +1,5 @@
 //! A cursor over a range of a RocksDB snapshot. It leaves out known gaps, and reports the tombstones that it steps over.
+//! A long ascending one stops filling the block cache.
 
 use rocksdb::{ColumnFamily, DBRawIterator, Snapshot};
 
@@ -6,7 +7,7 @@ use crate::gaps::{GapsView, TOMBSTONES_MIN, successor};
 use crate::kv::{Cursor, Direction, Family, KeyRange, StorageResult};
 use crate::reclaim::{Reclaimer, tombstones_skipped};
 use crate::rocks::engine;
-use crate::rocks_options::scan_options;
+use crate::rocks_options::{scan_options, stream_options};
 
 /// What the cursors of one view and family read from, and report to.
 pub(crate) struct Source<'a> {
@@ -25,6 +26,10 @@ pub(crate) struct RocksCursor<'a> {
     parts: Vec<KeyRange>,
     /// Stands at the current entry, if there is one.
     rows: Option<DBRawIterator<'a>>,
+    /// The end of the part that `rows` reads.
+    part_end: Vec<u8>,
+    /// The bytes that an ascending cursor may still pass before it streams. `None` once it does.
+    cached_bytes_left: Option<usize>,
     /// Where the current move began: the lowest key that it can reach, or backwards the first one that it cannot.
     from: Vec<u8>,
     /// How many it has stepped over.
@@ -34,13 +39,24 @@ pub(crate) struct RocksCursor<'a> {
 }
 
 impl<'a> RocksCursor<'a> {
-    pub(crate) fn new(source: Source<'a>, range: &KeyRange, direction: Direction) -> Self {
+    pub(crate) fn new(source: Source<'a>, range: &KeyRange, direction: Direction, cached_bytes_max: usize) -> Self {
         let parts = source.gaps.parts(source.family, range, direction);
         let from = match direction {
             Direction::Forward => range.start.clone(),
             Direction::Backward => range.end.clone(),
         };
-        Self { source, range: range.clone(), direction, parts, rows: None, from, tombstones: 0, entries: 0 }
+        Self {
+            source,
+            range: range.clone(),
+            direction,
+            parts,
+            rows: None,
+            part_end: Vec::new(),
+            cached_bytes_left: Some(cached_bytes_max),
+            from,
+            tombstones: 0,
+            entries: 0,
+        }
     }
 
     /// Continues a move through the further parts until it reaches an entry, and returns whether it has. `skipped` is the
@@ -56,12 +72,13 @@ impl<'a> RocksCursor<'a> {
             let Some((part, column)) = self.parts.pop().zip(self.source.column) else {
                 break;
             };
-            let mut rows = self.source.snapshot.raw_iterator_cf_opt(column, scan_options(&part));
+            let options = if self.cached_bytes_left.is_some() { scan_options(&part) } else { stream_options(&part) };
+            let mut rows = self.source.snapshot.raw_iterator_cf_opt(column, options);
             match self.direction {
                 Direction::Forward => rows.seek_to_first(),
                 Direction::Backward => rows.seek_to_last(),
             }
-            self.rows = Some(rows);
+            (self.rows, self.part_end) = (Some(rows), part.end);
         }
         let tombstones = tombstones_skipped() - skipped;
         self.tombstones += tombstones;
@@ -75,6 +92,15 @@ impl<'a> RocksCursor<'a> {
         }
         self.entries += u64::from(reached.is_some());
         Ok(reached.is_some())
+    }
+
+    /// Leaves the rest of the current part to a new iterator, because the options of one cannot change.
+    fn start_streaming(&mut self) {
+        (self.rows, self.cached_bytes_left) = (None, None);
+        let rest = KeyRange { start: self.from.clone(), end: std::mem::take(&mut self.part_end) };
+        if !rest.is_empty() {
+            self.parts.push(rest);
+        }
     }
 }
 
@@ -97,12 +123,21 @@ impl Cursor for RocksCursor<'_> {
     fn advance(&mut self) -> StorageResult<bool> {
         let skipped = tombstones_skipped();
         if let Some(rows) = &mut self.rows {
+            let (key, value) = rows.item().unwrap_or_default();
+            let bytes = key.len() + value.len();
             self.from.clear();
-            self.from.extend_from_slice(rows.key().unwrap_or_default());
+            self.from.extend_from_slice(key);
             match self.direction {
                 Direction::Forward => {
                     self.from.push(0);
-                    rows.next();
+                    match &mut self.cached_bytes_left {
+                        Some(left) if *left < bytes => self.start_streaming(),
+                        Some(left) => {
+                            *left -= bytes;
+                            rows.next();
+                        }
+                        None => rows.next(),
+                    }
                 }
                 Direction::Backward => rows.prev(),
             }

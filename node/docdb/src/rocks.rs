@@ -124,6 +124,7 @@ struct RocksView<'a> {
     generation: Generation,
     gaps: GapsView<'a>,
     reclaimer: &'a Reclaimer,
+    scan_cached_bytes_max: usize,
 }
 
 impl RocksView<'_> {
@@ -183,7 +184,7 @@ impl View for RocksView<'_> {
         count_reads(1);
         let (snapshot, column) = (&self.snapshot, column(self.db, family).ok());
         let source = Source { snapshot, family, column, gaps: self.gaps, reclaimer: self.reclaimer };
-        Box::new(RocksCursor::new(source, range, direction))
+        Box::new(RocksCursor::new(source, range, direction, self.scan_cached_bytes_max))
     }
 }
 
@@ -227,6 +228,7 @@ impl Store for RocksStore {
             generation,
             gaps,
             reclaimer: &open.reclaimer,
+            scan_cached_bytes_max: self.shared.scan_cached_bytes_max,
         });
         Ok(())
     }

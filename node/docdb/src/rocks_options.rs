@@ -19,6 +19,8 @@ use crate::kv::{Family, KeyRange};
 #[derive(Clone)]
 pub struct RocksShared {
     cache: Cache,
+    /// What one ascending scan may put into the block cache. A longer one would evict all else, and then its own blocks.
+    pub(crate) scan_cached_bytes_max: usize,
     pub(crate) documents: Arc<CacheMemory>,
     write_buffers: WriteBufferManager,
     direct_writes: bool,
@@ -32,6 +34,7 @@ impl RocksShared {
         let document_bytes = cache_bytes / 8 * DOCUMENT_CACHE_EIGHTHS;
         Self {
             cache: block_cache(cache_bytes - document_bytes),
+            scan_cached_bytes_max: (cache_bytes - document_bytes) / 2,
             documents: CacheMemory::new(document_bytes),
             // Without stalls: apply must not stop because another group's flush is slow. The bound is
             // kept by flushing early.
@@ -97,6 +100,8 @@ const OPEN_FILES_MAX: i32 = 256;
 const BLOCK_BYTES: usize = 8 << 10;
 /// The change log is read in order, so its blocks are larger.
 const CHANGE_BLOCK_BYTES: usize = 32 << 10;
+/// What a long scan reads from a file at once. It has one such buffer for each level, and for each file of level 0.
+const STREAM_READ_BYTES: usize = 128 << 10;
 /// About one false positive in 1,000 files asked. An insert asks every file of level 0 for a key that does not exist, and
 /// what a filter lets through is read from the disk.
 const BLOOM_BITS_PER_KEY: f64 = 15.0;
@@ -232,12 +237,22 @@ pub(crate) fn scan_options(range: &KeyRange) -> ReadOptions {
     options
 }
 
+/// For the rest of a long ascending scan. It uses the cached blocks but adds none, and reads many with one system call.
+pub(crate) fn stream_options(range: &KeyRange) -> ReadOptions {
+    let mut options = scan_options(range);
+    options.fill_cache(false);
+    options.set_readahead_size(STREAM_READ_BYTES);
+    // Otherwise RocksDB looks up every block in the cache twice, to shorten the read.
+    options.set_auto_readahead_size(false);
+    options
+}
+
 #[cfg(test)]
 mod tests {
     use rocksdb::{DB, SstFileWriter};
 
     use super::*;
-    use crate::kv::{Store as _, WriteBatch};
+    use crate::kv::{Direction, Store as _, View, WriteBatch};
     use crate::rocks::RocksStore;
 
     #[test]
@@ -252,6 +267,32 @@ mod tests {
         store.flush().unwrap();
         let bytes = store.size_bytes().unwrap().disk_bytes;
         assert!((1..200_000).contains(&bytes), "2 MB take {bytes} bytes");
+    }
+
+    #[test]
+    fn a_long_scan_returns_every_entry_and_fills_only_half_of_the_block_cache() {
+        const ENTRIES: u32 = 12_000;
+        let (folder, shared) = (tempfile::tempdir().unwrap(), RocksShared::new(16 << 20, 64 << 20));
+        let store = RocksStore::open(folder.path(), shared.clone()).unwrap();
+        let mut batch = WriteBatch::default();
+        (0..ENTRIES).for_each(|key| batch.put(Family::Index, key.to_be_bytes().into(), vec![7; 1000]));
+        store.write(&batch).unwrap();
+        store.flush().unwrap();
+        let range =
+            |start: u32| KeyRange { start: start.to_be_bytes().into(), end: (ENTRIES - 1).to_be_bytes().into() };
+        let mut scan = |view: &dyn View| {
+            let mut cursor = view.scan(Family::Index, &range(0), Direction::Forward);
+            for key in (0..10_000).chain(11_000..ENTRIES - 1) {
+                let moved =
+                    if key == 11_000 { cursor.skip_to(&range(key), Direction::Forward) } else { cursor.advance() };
+                assert!(moved.unwrap());
+                assert_eq!(cursor.key(), key.to_be_bytes());
+            }
+            assert!(!cursor.advance().unwrap());
+        };
+        store.with_view(&mut scan).unwrap();
+        let cached = shared.cache.get_usage();
+        assert!((4 << 20..8 << 20).contains(&cached), "{cached} bytes of 10 MiB");
     }
 
     #[test]

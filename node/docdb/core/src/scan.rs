@@ -7,6 +7,7 @@ mod irregular;
 mod prefetch;
 mod seen;
 mod source;
+mod stepping;
 mod ties;
 
 use std::borrow::Cow;
@@ -241,7 +242,7 @@ impl<'a> Scan<'a> {
     /// Processes the current entry of `source`, the first of at most `entries`, and returns whether to continue.
     fn take(
         &mut self,
-        source: &mut Prefetching<'_>,
+        source: &mut Prefetching<'a>,
         entries: u64,
         query: &Query,
         visit: &mut Visit<'_>,

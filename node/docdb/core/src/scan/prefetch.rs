@@ -1,9 +1,11 @@
-//! Fetches the documents of consecutive entries in one lookup, which is cheaper than a lookup for each.
+//! Fetches the documents of consecutive entries in one lookup, which is cheaper than a lookup for each. If they are not cached,
+//! it leaves them to [`Stepping`].
 
 use std::collections::VecDeque;
 
 use super::LARGE_DOCUMENT_BYTES;
 use super::source::Source;
+use super::stepping::Stepping;
 use crate::error::Result;
 use crate::keys::{self, CollectionId};
 use crate::kv::{Family, View};
@@ -20,15 +22,26 @@ pub(super) struct Prefetching<'a> {
     is_exhausted: bool,
     /// Set when most of a batch was not cached, so that further batches would only add work.
     is_cold: bool,
+    stepping: Stepping<'a>,
+    /// Whether `stepping` is at the document of the current entry.
+    is_reached: bool,
 }
 
 impl<'a> Prefetching<'a> {
     pub(super) fn new(source: Source<'a>) -> Self {
-        Self { source, batch: VecDeque::new(), is_exhausted: false, is_cold: false }
+        Self {
+            source,
+            batch: VecDeque::new(),
+            is_exhausted: false,
+            is_cold: false,
+            stepping: Stepping::default(),
+            is_reached: false,
+        }
     }
 
     pub(super) fn advance(&mut self) -> Result<bool> {
         self.batch.pop_front();
+        self.is_reached = false;
         Ok(!self.batch.is_empty() || self.advance_source()?)
     }
 
@@ -47,12 +60,16 @@ impl<'a> Prefetching<'a> {
 
     /// The document of the current entry, if it has been prefetched.
     pub(super) fn document(&self) -> Option<&[u8]> {
-        self.batch.front()?.1.as_deref()
+        if self.is_reached { self.stepping.document() } else { self.batch.front()?.1.as_deref() }
     }
 
     /// Starts a batch of at most `wanted` entries at the current one, unless that is already part of a batch.
-    pub(super) fn prefetch(&mut self, view: &dyn View, collection: CollectionId, wanted: u64) -> Result<()> {
-        if wanted < 2 || self.is_cold || !self.batch.is_empty() {
+    pub(super) fn prefetch(&mut self, view: &'a dyn View, collection: CollectionId, wanted: u64) -> Result<()> {
+        if self.is_cold && self.batch.is_empty() {
+            self.is_reached = self.stepping.reach(view, collection, self.source.id()?)?;
+            return Ok(());
+        }
+        if wanted < 2 || !self.batch.is_empty() {
             return Ok(());
         }
         let count = wanted.min(BATCH_DOCUMENTS_MAX) as usize;
