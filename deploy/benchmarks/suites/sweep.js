@@ -52,6 +52,7 @@ function report(results) {
   })]));
   const rest = paragraphs(
     bySize('Work: yunbase / MongoDB (ratio)', results.runs('work')),
+    tableIfAny(['On new folders', 'yunbase / MongoDB (ratio)'], results.runs('large').map((run) => [title(run), cell(run)])),
     tableIfAny(['Operation', 'Among', 'ms: many / few (ratio)'], [...Map.groupBy(results.runs('growth'), title)].filter(([, row]) => row.length === 2)
       .map(([name, [few, many]]) => [name, `${integer(many.size)} / ${integer(few.size)} ${few.things}`, pair(many.ms, few.ms)])),
     tableIfAny(['Without a change', 'ms: yunbase / `find` (ratio)'], results.runs('unchanged').map((run) => [run.work, cell(run)])),

@@ -21,8 +21,9 @@
 #
 # These rows are not part of the mean:
 #
-# * `plans`, `busy`: Queries that the planner was tuned for, and one run of a report beside two busy loops.
-# * `large`: Small changes of a large document. There is a comment for every 50 orders, up to 4,000.
+# * `plans`, `busy`: Queries that the planner was tuned for, and one run of a report beside two busy loops. That one runs only at the
+#   first size, because MongoDB takes minutes for 1,000,000 orders; `--only busy --orders 1000000` measures it there.
+# * `large`: Small changes of a large document. `comments` and `increments` each run once, on new folders without the shop.
 # * `trigger`, `backup`: Each change causes one insert. MongoDB has a change stream with eight handlers in the client, and `mongodump`.
 # * `import`, `update`, `delete`, `index`: Meanwhile, a customer adds a document to another collection, with pauses of 10 ms. The figure
 #   is the median.
@@ -48,17 +49,28 @@ measure() {
   XDG_CACHE_HOME=$files/cache "${sweep[@]}" --dev "$dev" --work "$files" "${@:2}" >>"$results"
 }
 
+# Does the same beside a new MongoDB: measure_both <part> [option ...]
+measure_both() {
+  start_mongodb "$files" $((port + 9)) "$mongodb_cache_gib" 1
+  measure 1 "$@" --uri "$mongodb_uri" --tools "$mongo" --mongod-pid "${members[0]}"
+  stop_mongodb
+  rm -rf "${files:?}"/*
+}
+
 files=$work/files
 mkdir "$files"
-if [[ $parts == *shop* ]]; then
+if [[ $parts =~ shop|comments|increments ]]; then
   # shellcheck source=deploy/benchmarks/replica-set.sh
   source "$benchmarks/replica-set.sh"
+  omitted=''
   for orders in ${BENCH_ORDERS:-100000 1000000}; do
+    [[ $("${sweep[@]}" --omit "$omitted" parts) == *shop* ]] || break
     say "$orders orders"
-    start_mongodb "$files" $((port + 9)) "$mongodb_cache_gib" 1
-    measure 1 shop --orders "$orders" --uri "$mongodb_uri" --tools "$mongo" --mongod-pid "${members[0]}"
-    stop_mongodb
-    rm -rf "${files:?}"/*
+    measure_both shop --orders "$orders" --omit "$omitted"
+    omitted=busy
+  done
+  for part in comments increments; do
+    [[ $parts != *$part* ]] || measure_both "$part"
   done
   note mongodb_cache_gib "$mongodb_cache_gib"
 fi

@@ -1,5 +1,5 @@
 // Runs one part of the suite `sweep` on servers that it has started, and prints the results as JSON lines.
-// Usage: main.js --only ROWS parts | main.js --only ROWS --dev DIR --work DIR [OPTION ...] shop|growth|idle
+// Usage: main.js --only ROWS [--omit ROW] parts | main.js --only ROWS [--omit ROW] --dev DIR --work DIR [OPTION ...] PART
 'use strict';
 
 const { parseArgs } = require('node:util');
@@ -10,7 +10,7 @@ const { MongoDb } = require('./mongodb');
 const { measureShape } = require('./queries');
 const { idle, unchanged } = require('./rest');
 const { shapes } = require('./shapes');
-const { WORK, load } = require('./work');
+const { LARGE, WORK, load } = require('./work');
 
 /**
  * @typedef {{yunbase: Yunbase, mongodb: MongoDb, orders: number, work: string}} Sides
@@ -34,6 +34,7 @@ function allRows(orders) {
   return [
     ...queries,
     ...Object.entries(WORK).map(([name, run]) => ({ part: 'shop', names: ['work', name], run })),
+    ...Object.entries(LARGE).map(([name, run]) => ({ part: name, names: ['work', 'large', name], run })),
     ...Object.entries(GROWTH).map(([name, run]) => alone('growth', ['growth', name], run)),
     alone('growth', ['unchanged'], unchanged),
     alone('idle', ['idle'], idle),
@@ -49,19 +50,20 @@ async function prepare(sides) {
 }
 
 async function main() {
-  const names = ['only', 'dev', 'work', 'orders', 'uri', 'tools', 'mongod-pid'];
+  const names = ['only', 'omit', 'dev', 'work', 'orders', 'uri', 'tools', 'mongod-pid'];
   const { values, positionals: [part] } = parseArgs({ allowPositionals: true, options: Object.fromEntries(names.map((name) => [name, { type: 'string' }])) });
   const options = /** @type {Record<string, string>} */ (values);
   const [orders, only] = [Number(options.orders), options.only.split(',').filter(Boolean)];
-  const rows = allRows(orders).filter((row) => only.length === 0 || row.names.some((name) => only.includes(name)));
-  const unknown = only.find((name) => !rows.some((row) => row.names.includes(name)));
+  const selected = allRows(orders).filter((row) => only.length === 0 || row.names.some((name) => only.includes(name)));
+  const unknown = only.find((name) => !selected.some((row) => row.names.includes(name)));
   if (unknown) throw new Error(`sweep has no row '${unknown}'; --help lists the rows`);
+  const rows = selected.filter((row) => !row.names.includes(options.omit));
   if (part === 'parts') return console.log([...new Set(rows.map((row) => row.part))].join(' '));
 
-  const mongodb = part === 'shop' ? new MongoDb(options) : undefined;
+  const mongodb = options.uri ? new MongoDb(options) : undefined;
   const sides = /** @type {Sides} */ ({ yunbase: new Yunbase(options.dev), mongodb, orders, work: options.work });
   try {
-    if (mongodb) console.error(`loaded in ${((await timed(() => prepare(sides))).ms / 1000).toFixed(0)} s`);
+    if (part === 'shop') console.error(`loaded in ${((await timed(() => prepare(sides))).ms / 1000).toFixed(0)} s`);
     for (const { names, run } of rows.filter((row) => row.part === part)) {
       const { ms } = await timed(() => run(sides).catch((error) => record('failure', { work: names.at(-1), first_failure: error.message })));
       if (ms >= 2000) console.error(`${names.at(-1)} took ${(ms / 1000).toFixed(0)} s`);

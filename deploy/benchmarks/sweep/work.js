@@ -22,6 +22,7 @@ const MIB = 2 ** 20;
 const CUSTOMER_PAUSE_MS = 10;
 const [CHANGES, HANDLERS, TRIGGER_WAIT_MS] = [5000, 8, 120_000];
 const SETTLE_SECONDS_MAX = 20;
+const COMMENTS = 4000;
 
 /** @param {Side} side */
 const writtenMib = ({ pids }) => Number(/^write_bytes: (\d+)/m.exec(fs.readFileSync(`/proc/${pids[0]}/io`, 'utf8'))?.[1]) / MIB;
@@ -46,12 +47,13 @@ async function settle(side) {
  * @param {Sides} sides
  * @param {string[]} works What each figure is.
  * @param {(side: Side) => Promise<number[]>} measure
+ * @param {string} name The table of the report.
  */
-async function onBoth({ yunbase, mongodb, orders }, works, measure) {
+async function onBoth({ yunbase, mongodb, orders }, works, measure, name = 'work') {
   const ours = await measure(yunbase).catch((/** @type {Error} */ error) => error);
   const theirs = await measure(mongodb);
   for (const [at, work] of works.entries()) {
-    record('work', { orders, work, theirs: theirs[at], ...(ours instanceof Error ? { first_failure: ours.message } : { ours: ours[at] }) });
+    record(name, { orders, work, theirs: theirs[at], ...(ours instanceof Error ? { first_failure: ours.message } : { ours: ours[at] }) });
   }
 }
 
@@ -102,6 +104,42 @@ async function followInMongoDb(mongodb) {
   return () => following.finally(() => stream.close());
 }
 
+/**
+ * @param {Sides} sides
+ * @param {string} collection
+ */
+async function createCollection({ yunbase, mongodb }, collection) {
+  await yunbase.execute({ createCollection: { collection } });
+  await mongodb.createIndexes(collection, [{ _openid: 1 }]);
+}
+
+/**
+ * Changes one post many times.
+ * @param {Sides} sides
+ * @param {{work: string, post: object, times: number, update: () => object}} row
+ */
+async function changePost(sides, { work, post, times, update }) {
+  await createCollection(sides, 'posts');
+  await onBoth(sides, [`${work}: MiB written`, `${work}: growth of the folder, MiB`], async (side) => {
+    await side.run({ op: 'insert', collection: 'posts', documents: [{ _id: work, ...post }] });
+    await settle(side);
+    const before = [writtenMib(side), folderMib(side)];
+    for (let n = 0; n < times; n++) expectCount(await side.run({ op: 'update', collection: 'posts', filter: { _id: work }, update: update(), multi: false }), 1);
+    await settle(side);
+    return [writtenMib(side) - before[0], folderMib(side) - before[1]];
+  }, 'large');
+}
+
+const comment = () => ({ _openid: openid(1), at: new Date(), text: randomBytes(90).toString('base64') });
+
+/** @type {Record<string, (sides: Sides) => Promise<void>>} Each needs new folders, in which no compaction of earlier work frees space. */
+const LARGE = {
+  comments: (sides) => changePost(sides, { work: '4,000 comments on one post', post: {}, times: COMMENTS, update: () => ({ $push: { comments: comment() } }) }),
+  increments: (sides) => changePost(sides, {
+    work: '50 increments beside 10,000 items', post: { items: Array.from({ length: 10_000 }, comment) }, times: 50, update: () => ({ $inc: { views: 1 } }),
+  }),
+};
+
 /** @type {Record<string, (sides: Sides) => Promise<void>>} The rows in the order in which they run. */
 const WORK = {
   async plans(sides) {
@@ -117,22 +155,6 @@ const WORK = {
     const result = await compare(sides, REPORT).then(([ours, theirs]) => ({ ours, theirs }), (error) => ({ first_failure: error.message }));
     for (const loop of loops) loop.kill();
     record('work', { orders: sides.orders, work: 'sales by day beside two busy loops, ms', ...result });
-  },
-
-  async large(sides) {
-    const comments = Math.min(4000, sides.orders / 50);
-    /** @type {(work: string, post: object, times: number, update: () => object) => Promise<void>} */
-    const change = (work, post, times, update) => onBoth(sides, [`${work}: MiB written`, `${work}: growth of the folder, MiB`], async (side) => {
-      await side.run({ op: 'insert', collection: 'posts', documents: [{ _id: work, ...post }] });
-      await settle(side);
-      const before = [writtenMib(side), folderMib(side)];
-      for (let n = 0; n < times; n++) expectCount(await side.run({ op: 'update', collection: 'posts', filter: { _id: work }, update: update(), multi: false }), 1);
-      await settle(side);
-      return [writtenMib(side) - before[0], folderMib(side) - before[1]];
-    });
-    const comment = () => ({ _openid: openid(1), at: new Date(), text: randomBytes(90).toString('base64') });
-    await change(`${comments} comments on one post`, {}, comments, () => ({ $push: { comments: comment() } }));
-    await change('50 increments beside 10,000 items', { items: Array.from({ length: 10_000 }, comment) }, 50, () => ({ $inc: { views: 1 } }));
   },
 
   async trigger(sides) {
@@ -223,11 +245,8 @@ async function load(sides) {
   await Promise.all([yunbase, mongodb].map((side) => side.load(dump, INDEXES).then(() => settle(side))));
   record('work', { orders, work: 'importing the shop: MiB written', ours: writtenMib(yunbase), theirs: writtenMib(mongodb) });
   fs.rmSync(dump, { recursive: true });
-  for (const collection of ['purchases', 'posts', 'jobs', 'handled', 'archive']) {
-    await yunbase.execute({ createCollection: { collection } });
-    await mongodb.createIndexes(collection, [{ _openid: 1 }]);
-  }
+  for (const collection of ['purchases', 'jobs', 'handled', 'archive']) await createCollection(sides, collection);
   execFileSync('sync', ['--file-system', sides.work]);
 }
 
-module.exports = { WORK, load };
+module.exports = { LARGE, WORK, load };
