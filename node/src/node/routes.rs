@@ -228,9 +228,8 @@ fn routes(node: &Replication, services: &Services, monitoring: axum::Router) -> 
         .merge(transfers.into_routes())
         .merge(operators::http::router(services.operators.clone()));
     let for_operators = hold::around_operators(node.hold.clone(), for_operators);
-    let for_operators = yunbase_sites::closed_to_sites(for_operators, Arc::new(node.map.clone()))
-        .merge(monitoring)
-        .layer(cors::for_operators(members.clone()));
+    let for_operators = yunbase_sites::closed_to_sites(for_operators, Arc::new(node.map.clone())).merge(monitoring);
+    let for_operators = own_cors::with_default(for_operators, cors::for_operators(members.clone()));
     let map = node.map.clone();
     let console = console::pages(members, Box::new(move |env| map.has_env(env)));
     let for_operators = with_public_url(node.public_url(), for_operators.merge(console));

@@ -4,12 +4,12 @@
 
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, header};
-use axum::middleware::Next;
 use axum::response::Response;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::precondition::Subject::{Custom, Record, Records};
 use yunbase_base::system_store::precondition::{Condition, Guard, Revision, Subject};
+use yunbase_net::middleware::Next;
 use yunbase_net::status::status_of;
 use yunbase_protocol::status::REQUEST_ID;
 

@@ -73,8 +73,8 @@ impl GrpcServices {
             .into_axum_router()
             // An unknown path gets a plain 404, which gRPC clients understand as well.
             .reset_fallback()
-            .merge(others.reset_fallback())
-            .layer(axum::middleware::from_fn(crate::preconditions::enforce));
+            .merge(others.reset_fallback());
+        let services = yunbase_net::middleware::around(services, crate::preconditions::enforce);
         Ok(JsonApi::new()?.in_front_of(services))
     }
 }

@@ -38,7 +38,6 @@ use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, StatusCode, header};
-use axum::middleware::{self, Next};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::get;
 use bytes::{Bytes, BytesMut};
@@ -56,6 +55,7 @@ use yunbase_net::aside::aside;
 use yunbase_net::body::{HeldBody, read as read_body};
 use yunbase_net::compression;
 use yunbase_net::limits::Limits;
+use yunbase_net::middleware::{self, Next};
 use yunbase_net::status::status_of;
 use yunbase_server_proto::FILE_DESCRIPTOR_SET;
 
@@ -132,8 +132,8 @@ impl JsonApi {
             compression::allow(&mut response);
             response
         });
-        services
-            .layer(middleware::from_fn_with_state(self.clone(), translate))
+        let api = self.clone();
+        middleware::around(services, move |request, next| translate(api.clone(), request, next))
             .route("/openapi.json", describe.with_state(self))
     }
 
@@ -274,7 +274,7 @@ impl JsonApi {
 }
 
 /// The layer; gRPC passes through.
-async fn translate(State(api): State<Arc<JsonApi>>, request: Request, services: Next) -> Response {
+async fn translate(api: Arc<JsonApi>, request: Request, services: Next) -> Response {
     let content_type = request.headers().get(header::CONTENT_TYPE);
     let content_type = content_type.and_then(|value| value.to_str().ok());
     let essence = content_type.and_then(|value| value.split(';').next());

@@ -6,20 +6,20 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
-use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use yunbase_base::call::KeyDirectory;
 use yunbase_net::head;
+use yunbase_net::middleware::{self, Next};
 
 /// Makes `routes` refuse the requests that pages on an environment's host name send to that host.
 pub fn closed_to_sites(routes: Router, environments: Arc<dyn KeyDirectory>) -> Router {
-    routes.route_layer(from_fn_with_state(environments, refuse_pages))
+    middleware::around_matched(routes, move |request, next| refuse_pages(environments.clone(), request, next))
 }
 
-async fn refuse_pages(State(environments): State<Arc<dyn KeyDirectory>>, request: Request, next: Next) -> Response {
+async fn refuse_pages(environments: Arc<dyn KeyDirectory>, request: Request, next: Next) -> Response {
     let (parts, body) = request.into_parts();
     if let Some(env) = head::env_of_host(&parts)
         && is_from_page_of(env, &parts)
