@@ -16,7 +16,7 @@ use crate::kv::{Direction, Family, KeyRange};
 use crate::limits::GEO_NEAR_FIRST_METRES;
 use crate::planner;
 use crate::query::exceeded;
-use crate::scan::{Scan, Visit};
+use crate::scan::{Scan, Visit, cursor};
 use crate::value::{Path, malformed};
 
 /// Half the way around the earth: nothing is farther.
@@ -47,20 +47,20 @@ impl Scan<'_> {
         loop {
             let reach = metres.min(near.distance_max);
             let intervals = geo_intervals(&cell::ranges(&[near.cap(reach)]))?;
-            for range in planner::ranges(prefixes, &intervals) {
-                self.unseen(filter, index, &range, &mut seen, &mut |id, document| {
-                    let Some((distance, _)) = near.closest(document, &path)? else {
-                        return Ok(true);
-                    };
-                    bytes += id.len() + document.as_bytes().len();
-                    if bytes > bytes_max {
-                        let limit = format!("the limit of {bytes_max} bytes of memory for sorting by distance");
-                        return Err(exceeded(&limit, "set a '$maxDistance' or narrow the filter"));
-                    }
-                    waiting.push(Reverse((distance.to_bits(), id.to_vec(), document.as_bytes().to_vec())));
-                    Ok(true)
-                })?;
-            }
+            let mut ranges = planner::ranges(prefixes, &intervals);
+            ranges.sort_unstable_by(|a, b| a.start.cmp(&b.start));
+            self.unseen(filter, index, &ranges, &mut seen, &mut |id, document| {
+                let Some((distance, _)) = near.closest(document, &path)? else {
+                    return Ok(true);
+                };
+                bytes += id.len() + document.as_bytes().len();
+                if bytes > bytes_max {
+                    let limit = format!("the limit of {bytes_max} bytes of memory for sorting by distance");
+                    return Err(exceeded(&limit, "set a '$maxDistance' or narrow the filter"));
+                }
+                waiting.push(Reverse((distance.to_bits(), id.to_vec(), document.as_bytes().to_vec())));
+                Ok(true)
+            })?;
             let is_last = reach >= near.distance_max || reach >= FARTHEST_METRES;
             while let Some(Reverse((distance, ..))) = waiting.peek() {
                 if !is_last && f64::from_bits(*distance) > reach {
@@ -81,16 +81,16 @@ impl Scan<'_> {
         }
     }
 
-    /// Calls `visit` for the matches in a range of entries that were not seen before.
+    /// Calls `visit` for the matches in ascending, disjoint ranges of entries that were not seen before.
     fn unseen(
         &mut self,
         filter: &Filter,
         index: &Index,
-        range: &KeyRange,
+        ranges: &[KeyRange],
         seen: &mut HashSet<Vec<u8>>,
         visit: &mut Visit<'_>,
     ) -> Result<()> {
-        let mut cursor = self.view.scan(Family::Index, range, Direction::Forward);
+        let mut cursor = cursor::ranges(self.view, Family::Index, ranges, Direction::Forward);
         while cursor.advance()? {
             self.count_key()?;
             let id = index_entries::entry_id(index, cursor.key(), cursor.value())?;
