@@ -77,6 +77,7 @@ mod tests {
     use super::*;
     use crate::kv::{StorageResult, Store as _, WriteBatch};
     use crate::memory::MemoryStore;
+    use crate::stretches::StretchesView;
 
     const COLLECTION: CollectionId = CollectionId(7);
     const DOCUMENTS: u32 = 100_000;
@@ -93,6 +94,10 @@ mod tests {
 
         fn scan<'a>(&'a self, family: Family, range: &KeyRange, direction: Direction) -> Box<dyn Cursor + 'a> {
             Box::new(Counted(self.0.scan(family, range, direction), &self.1))
+        }
+
+        fn stretches(&self) -> StretchesView<'_> {
+            self.0.stretches()
         }
     }
 
