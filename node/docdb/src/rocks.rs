@@ -20,6 +20,7 @@ use crate::gaps::{Gaps, GapsView};
 use crate::kv::{Cursor, Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View, WriteBatch};
 use crate::reclaim::Reclaimer;
 use crate::rocks_options::{self, RocksShared};
+use crate::stretches::{Stretches, StretchesView};
 
 /// The file that names the current state folder.
 const POINTER_FILE: &str = "CURRENT_STATE";
@@ -53,12 +54,13 @@ struct Open {
     db: DB,
     number: u64,
     gaps: Gaps,
+    stretches: Stretches,
     reclaimer: Reclaimer,
 }
 
 impl Open {
     fn new(db: DB, number: u64) -> Self {
-        Self { db, number, gaps: Gaps::default(), reclaimer: Reclaimer::default() }
+        Self { db, number, gaps: Gaps::default(), stretches: Stretches::default(), reclaimer: Reclaimer::default() }
     }
 }
 
@@ -123,6 +125,7 @@ struct RocksView<'a> {
     documents: &'a DocumentCache,
     generation: Generation,
     gaps: GapsView<'a>,
+    stretches: StretchesView<'a>,
     reclaimer: &'a Reclaimer,
     scan_cached_bytes_max: usize,
 }
@@ -186,6 +189,10 @@ impl View for RocksView<'_> {
         let source = Source { snapshot, family, column, gaps: self.gaps, reclaimer: self.reclaimer };
         Box::new(RocksCursor::new(source, range, direction, self.scan_cached_bytes_max))
     }
+
+    fn stretches(&self) -> StretchesView<'_> {
+        self.stretches
+    }
 }
 
 impl Store for RocksStore {
@@ -216,7 +223,7 @@ impl Store for RocksStore {
 
     fn with_view(&self, read: &mut dyn FnMut(&dyn View)) -> StorageResult<()> {
         let open = self.open.read();
-        let (generation, gaps) = (self.documents.generation(), open.gaps.view());
+        let (generation, gaps, stretches) = (self.documents.generation(), open.gaps.view(), open.stretches.view());
         let snapshot = open.db.snapshot();
         let mut at_snapshot = ReadOptions::default();
         at_snapshot.set_snapshot(&snapshot);
@@ -227,6 +234,7 @@ impl Store for RocksStore {
             documents: &self.documents,
             generation,
             gaps,
+            stretches,
             reclaimer: &open.reclaimer,
             scan_cached_bytes_max: self.shared.scan_cached_bytes_max,
         });
@@ -259,7 +267,7 @@ impl Store for RocksStore {
         }
         self.documents.write(batch, || {
             let write = || open.db.write_opt(rows, &rocks_options::write_options());
-            open.gaps.write(batch, write).map_err(engine("write a batch"))
+            open.gaps.write(batch, || open.stretches.write(batch, write)).map_err(engine("write a batch"))
         })?;
         open.reclaimer.written(batch);
         Ok(())

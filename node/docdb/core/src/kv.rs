@@ -9,6 +9,8 @@ use std::io;
 use std::ops::Bound;
 use std::path::Path;
 
+use crate::stretches::StretchesView;
+
 /// A separate ordered key space of the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Family {
@@ -119,6 +121,12 @@ impl KeyRange {
         }
     }
 
+    /// The keys that are in both ranges.
+    pub(crate) fn intersection(&self, other: &Self) -> Self {
+        let (start, end) = (self.start.as_slice().max(&other.start), self.end.as_slice().min(&other.end));
+        Self { start: start.to_vec(), end: end.to_vec() }
+    }
+
     /// The bounds in the form that `BTreeMap::range` takes.
     pub(crate) fn bounds(&self) -> (Bound<&[u8]>, Bound<&[u8]>) {
         (Bound::Included(&self.start), Bound::Excluded(&self.end))
@@ -189,6 +197,9 @@ pub trait View {
 
     /// A cursor over `range`.
     fn scan<'a>(&'a self, family: Family, range: &KeyRange, direction: Direction) -> Box<dyn Cursor + 'a>;
+
+    /// What earlier scans have learned about the indexes.
+    fn stretches(&self) -> StretchesView<'_>;
 }
 
 /// What one atomic write does: first the range deletions, then the single changes.

@@ -30,7 +30,7 @@
 //! | the query language | `value`, `filter`, `update`, `projection`, `sort`, `collation`, `expr` |
 //! | places on the earth | `geo` |
 //! | bytes | `keys`, `codec` |
-//! | storage | `kv`, `memory`; the RocksDB store is in `yunbase-docdb` |
+//! | storage | `kv`, `memory`, `stretches`; the RocksDB store is in `yunbase-docdb` |
 //!
 //! # Promises
 //!
@@ -110,6 +110,7 @@ pub mod sort;
 pub mod spill;
 mod state;
 mod statistics;
+pub mod stretches;
 pub mod text;
 mod total;
 pub mod transaction;

@@ -8,7 +8,10 @@ use std::sync::Arc;
 
 use parking_lot::RwLock;
 
-use crate::kv::{Cursor, Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View, WriteBatch};
+use crate::kv::{
+    Cursor, Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View, WriteBatch, after_prefix,
+};
+use crate::stretches::{Stretches, StretchesView};
 
 type Map = BTreeMap<Vec<u8>, Vec<u8>>;
 
@@ -19,6 +22,7 @@ const CHECKPOINT_FILE: &str = "memory.kv";
 #[derive(Debug, Default)]
 pub struct MemoryStore {
     families: RwLock<Arc<[Map; 4]>>,
+    stretches: Stretches,
 }
 
 impl MemoryStore {
@@ -31,11 +35,11 @@ impl MemoryStore {
 /// The copy shares the maps until either store is written.
 impl Clone for MemoryStore {
     fn clone(&self) -> Self {
-        Self { families: RwLock::new(Arc::clone(&self.families.read())) }
+        Self { families: RwLock::new(Arc::clone(&self.families.read())), stretches: Stretches::default() }
     }
 }
 
-struct MemoryView<'a>(&'a [Map; 4]);
+struct MemoryView<'a>(&'a [Map; 4], StretchesView<'a>);
 
 impl View for MemoryView<'_> {
     fn get_cached(&self, family: Family, keys: &[Vec<u8>], bytes_max: usize) -> Vec<Option<Vec<u8>>> {
@@ -51,6 +55,10 @@ impl View for MemoryView<'_> {
         // An inverted range would panic in BTreeMap.
         let entries = (!range.is_empty()).then(|| self.0[family as usize].range::<[u8], _>(range.bounds()));
         Box::new(MemoryCursor { entries, direction, current: None })
+    }
+
+    fn stretches(&self) -> StretchesView<'_> {
+        self.1
     }
 }
 
@@ -88,26 +96,29 @@ impl Store for MemoryStore {
     }
 
     fn with_view(&self, read: &mut dyn FnMut(&dyn View)) -> StorageResult<()> {
+        let stretches = self.stretches.view();
         let families = Arc::clone(&self.families.read());
-        read(&MemoryView(&families));
+        read(&MemoryView(&families, stretches));
         Ok(())
     }
 
     fn write(&self, batch: &WriteBatch) -> StorageResult<()> {
         let mut shared = self.families.write();
         let families = Arc::make_mut(&mut shared);
-        for (family, range) in &batch.deleted_ranges {
-            families[*family as usize].retain(|key, _| !range.contains(key));
-        }
-        for family in Family::ALL {
-            let map = &mut families[family as usize];
-            for (key, value) in batch.family(family) {
-                match value {
-                    Some(value) => map.insert(key.clone(), value.clone()),
-                    None => map.remove(key),
-                };
+        self.stretches.write(batch, || {
+            for (family, range) in &batch.deleted_ranges {
+                families[*family as usize].retain(|key, _| !range.contains(key));
             }
-        }
+            for family in Family::ALL {
+                let map = &mut families[family as usize];
+                for (key, value) in batch.family(family) {
+                    match value {
+                        Some(value) => map.insert(key.clone(), value.clone()),
+                        None => map.remove(key),
+                    };
+                }
+            }
+        });
         Ok(())
     }
 
@@ -125,7 +136,11 @@ impl Store for MemoryStore {
     }
 
     fn restore(&self, from: &Path) -> StorageResult<()> {
-        *self.families.write() = Arc::new(read_checkpoint(from)?);
+        let restored = Arc::new(read_checkpoint(from)?);
+        let all = KeyRange { start: Vec::new(), end: after_prefix(&[]) };
+        let replacing = WriteBatch { deleted_ranges: vec![(Family::Index, all)], ..WriteBatch::default() };
+        let mut families = self.families.write();
+        self.stretches.write(&replacing, || *families = restored);
         Ok(())
     }
 

@@ -13,6 +13,7 @@ mod race;
 mod special;
 #[cfg(test)]
 mod tests;
+pub(crate) mod top;
 
 pub(crate) use bounds::ranges;
 pub(crate) use race::{FETCH_COST, SCAN_COST};

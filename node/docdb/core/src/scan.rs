@@ -2,12 +2,14 @@
 //! planner try several and keep the work of the best.
 
 pub(crate) mod cursor;
+mod first_ids;
 mod gathering;
 mod irregular;
 mod prefetch;
 mod seen;
 mod source;
 mod stepping;
+mod summary;
 mod ties;
 
 use std::borrow::Cow;
@@ -27,7 +29,8 @@ use crate::query::{Budget, Examined, Query, exceeded, scan_exceeded};
 use crate::read::Snapshot;
 use crate::text;
 use crate::value::malformed;
-pub(crate) use gathering::Gathering;
+pub(crate) use first_ids::FirstIds;
+use gathering::Gathering;
 use prefetch::Prefetching;
 use seen::SeenIds;
 use source::Source;

@@ -6,9 +6,11 @@ use super::stage::{Group, GroupKey, Stage};
 use crate::catalog::Collection;
 use crate::error::Result;
 use crate::planner::groups::{self, Key};
+use crate::planner::top::{Top, TopField};
 use crate::query::Query;
 use crate::read::Snapshot;
 use crate::scan::Scan;
+use crate::sort::SortField;
 use crate::state::load_tally;
 
 /// Below this size, a collection is grouped by a scan, which keeps the groups in the order of their first documents.
@@ -20,15 +22,39 @@ pub(super) fn sorted<'p>(
     all: &Scan<'p>,
     query: &Query,
     group: &Group,
+    later: &[Stage],
 ) -> Result<Option<Scan<'p>>> {
     let operators = || group.fields.iter().map(|field| &field.operator);
     let needs_last = operators().any(|it| matches!(it, Accumulator::Last));
     match key_of(group) {
         Some(key) if operators().all(|it| matches!(it, Accumulator::First | Accumulator::Last)) => {
-            groups::ends(snapshot, all, query, &key, needs_last)
+            groups::ends(snapshot, all, query, &key, needs_last, top_of(query, group, later).as_ref())
         }
         _ => Ok(None),
     }
+}
+
+/// The sort with a limit that follows a group with only `$first` and `$last`, if it compares only the group's key and
+/// fields that `query` sorts by. An index that finds the ends of the groups has those in its keys.
+fn top_of(query: &Query, group: &Group, later: &[Stage]) -> Option<Top> {
+    let ([Stage::Sort(sort, Some(count)), ..], Some(Key::Field(key))) = (later, key_of(group)) else {
+        return None;
+    };
+    let is_sorted = |path: &str| path != "_id" && query.sort.fields().iter().any(|it| it.path.as_str() == path);
+    let source = |field: &SortField| {
+        let (path, is_of_last) = match field.path.as_str() {
+            "_id" => (key.clone(), false),
+            name => {
+                let output = group.fields.iter().find(|it| *it.name == *name)?;
+                let path = output.argument.field_path().filter(|path| is_sorted(path))?;
+                (path, matches!(output.operator, Accumulator::Last))
+            }
+        };
+        // An expression and an index read a number in a dotted path differently.
+        (!path.contains('.')).then_some(TopField { path, is_of_last, descending: field.descending })
+    };
+    let fields = sort.fields().iter().map(source).collect::<Option<_>>()?;
+    (!sort.is_collated()).then_some(Top { fields, count: *count })
 }
 
 /// A scan that can replace the matches of `query` before `stages`.

@@ -94,9 +94,9 @@ pub(super) fn plan<'p>(
             };
             query.limit = limit.map(|limit| limit.saturating_sub(query.skip));
             let mut scan = snapshot.plan(collection, &query)?;
-            if let [Stage::Sort(_, None), Stage::Group(group), ..] = rest
+            if let [Stage::Sort(_, None), Stage::Group(group), later @ ..] = rest
                 && optimizes
-                && let Some(shorter) = seek::sorted(snapshot, &scan, &query, group)?
+                && let Some(shorter) = seek::sorted(snapshot, &scan, &query, group, later)?
             {
                 scan = shorter;
             }

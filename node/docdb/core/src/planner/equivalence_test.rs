@@ -1,4 +1,4 @@
-//! A seeded property test: rearranged pipelines, seeks for groups and keys that prove a match give the answer of the plain
+//! A seeded property test: rearranged pipelines, seeks for groups, keys that prove a match and remembered stretches give the answer of the plain
 //! execution, byte for byte.
 
 use std::collections::BTreeMap;
@@ -8,9 +8,11 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
-use crate::fixture::{COLLECTION, ENV, Fixture, aggregate_op, count_op, fields, find, find_op};
-use crate::op::{IndexOptions, Op};
+use crate::fixture::{COLLECTION, ENV, Fixture, aggregate_op, count_op, fields, find, find_op, raw};
+use crate::op::{FindOp, IndexOptions, Op, UpdateOp};
 use crate::query::Budget;
+use crate::read::Snapshot;
+use crate::write::encode_id;
 
 struct Generator {
     random: StdRng,
@@ -86,6 +88,10 @@ impl Generator {
 
     fn sort(&mut self) -> Document {
         let paths = self.one_of(&["at", "at", "g at", "g at", "at g", "g", "k", "_id", "at _id", "k at"]);
+        self.signed(paths)
+    }
+
+    fn signed(&mut self, paths: &str) -> Document {
         paths.split(' ').map(|path| (path.to_owned(), Bson::from(self.sign()))).collect()
     }
 
@@ -113,7 +119,7 @@ impl Generator {
         let key = self.one_of(&[bson!("$g"), bson!("$g"), bson!("$k"), Bson::Null]);
         let (skip, limit) = (doc! { "$skip": self.below(3) * 9 }, doc! { "$limit": 1 + self.below(25) });
         let after = self.one_of(&[vec![], vec![doc! { "$sort": { "_id": 1 } }]]);
-        match self.below(10) {
+        match self.below(13) {
             0..3 => ("page", [self.passed(), vec![doc! { "$sort": self.sort() }, skip, limit]].concat()),
             3..6 => {
                 let end = self.one_of(&["$first", "$last"]);
@@ -136,8 +142,53 @@ impl Generator {
                 let count = self.one_of(&[doc! { "$count": "n" }, doc! { "$group": { "_id": 7, "n": { "$sum": 1 } } }]);
                 ("count", [self.passed(), vec![count]].concat())
             }
-            _ => ("unsorted", vec![skip, limit]),
+            9 => ("unsorted", vec![skip, limit]),
+            _ => {
+                let (end, other) = (self.one_of(&["$first", "$last"]), self.one_of(&["$first", "$first", "$last"]));
+                let group = doc! { "_id": key, "at": { end: "$at" }, "k": { other: "$k" }, "id": { "$first": "$_id" } };
+                let paths = self.one_of(&["at", "at", "at", "_id", "at _id", "k at", "id"]);
+                let (top, limit) = (self.signed(paths), doc! { "$limit": 1 + self.below(4) });
+                let skip = doc! { "$skip": self.below(2) };
+                (
+                    "top",
+                    vec![doc! { "$sort": self.sort() }, doc! { "$group": group }, doc! { "$sort": top }, skip, limit],
+                )
+            }
         }
+    }
+
+    /// A write to a collection of `count` documents whose `at` is about their `_id`.
+    fn write(&mut self, count: i32) -> Op {
+        let (collection, id, at) = (COLLECTION.into(), self.below(count), self.below(count));
+        match self.below(3) {
+            0 => Op::Remove { collection, filter: raw(&doc! { "_id": { "$gte": id, "$lt": id + 30 } }), multi: true },
+            kind => {
+                // The upserts add the lowest and the highest `_id`s.
+                let id = if kind == 1 { id } else { self.one_of(&[-id, count + id]) };
+                let update = raw(&doc! { "$set": { "at": at, "k": 1, "n": -id, "tags": [at, at + 200] } });
+                let update = UpdateOp { filter: raw(&doc! { "_id": id }), update, upsert: true, ..UpdateOp::default() };
+                Op::Update { collection, update }
+            }
+        }
+    }
+
+    /// A page in `_id` order of a long range in such a collection.
+    fn page(&mut self, count: i32) -> Op {
+        let from = self.below(count / 2);
+        let range = doc! { "$gte": from, "$lt": from + count / 4 + self.below(count) };
+        let filter = match self.below(6) {
+            0 => doc! { "k": { "$in": [0, 1] }, "at": range },
+            1 => doc! { "n": { "$lte": -from } },
+            2 => doc! { "tags": { "$gte": from } },
+            3 => doc! { "$or": [{ "at": range }, { "n": { "$lt": -from - 300 } }] },
+            _ => doc! { "at": range },
+        };
+        let (skip, limit) = (self.one_of(&[0, 0, 150]), Some(self.one_of(&[1, 5, 20])));
+        find_op(match self.below(4) {
+            0 => find(&filter, &doc! { "_id": -1 }, skip, limit),
+            1 => FindOp { after: encode_id(self.below(count).into()).unwrap(), ..find(&filter, &doc! {}, skip, limit) },
+            _ => find(&filter, &doc! {}, skip, limit),
+        })
     }
 }
 
@@ -147,7 +198,7 @@ fn compare(seed: u64, savings: &mut BTreeMap<&'static str, u64>) {
     let documents: Vec<_> = (0..120).map(|id| generator.document(id)).collect();
     let (bare, db) = (Fixture::with(&documents), Fixture::with(&documents));
     for paths in ["at", "g at", "k at", "k g at", "g", "tags", "tags at", "items.x items.y", "k tags"] {
-        let keys: Document = paths.split(' ').map(|path| (path.to_owned(), Bson::from(generator.sign()))).collect();
+        let keys = generator.signed(paths);
         let options = IndexOptions { sparse: generator.below(10) == 0, ..IndexOptions::default() };
         match generator.below(6) {
             0 => {}
@@ -164,7 +215,7 @@ fn compare(seed: u64, savings: &mut BTreeMap<&'static str, u64>) {
         let (filter, (kind, stages)) = (generator.filter(), generator.stages());
         let pipeline = [vec![doc! { "$match": &filter }], stages].concat();
         // The ties of a leading sort depend on the indexes. No other answer does.
-        let plain = if kind == "ends" { &db } else { &bare };
+        let plain = if matches!(kind, "ends" | "top") { &db } else { &bare };
         for (kind, op, plain) in [
             (kind, aggregate_op(&pipeline), plain),
             ("keys", count_op(&filter), &bare),
@@ -186,4 +237,45 @@ fn rewrites_and_seeks_give_the_plain_answer() {
         compare(seed, &mut savings);
     }
     assert!(savings.values().all(|count| *count > 0), "{savings:?}");
+}
+
+#[test]
+fn remembered_stretches_give_the_plain_page_beside_writes() {
+    const COUNT: i32 = 1200;
+    let seeds = std::env::var("YUNBASE_TEST_SEEDS").map_or(2, |count| count.parse().unwrap());
+    let mut savings = 0;
+    for seed in 0..seeds {
+        let mut generator = Generator { random: StdRng::seed_from_u64(seed), odd_share: 0.0 };
+        let document = |id: i32| {
+            let at = id + generator.below(40);
+            doc! { "_id": id, "at": at, "k": id % 3, "n": -id, "tags": [at, at + 9] }
+        };
+        let documents: Vec<_> = (0..COUNT).map(document).collect();
+        let (bare, db) = (Fixture::with(&documents), Fixture::with(&documents));
+        for (paths, unique) in [("at", false), ("k at", false), ("n", true)] {
+            db.index(&paths.replace(' ', "_"), &generator.signed(paths), unique, IndexOptions::default()).unwrap();
+        }
+        db.request_index(fields(&doc! { "tags": 1 }), None);
+        db.finish_builds();
+        for _ in 0..30 {
+            let (page, write) = (generator.page(COUNT), generator.write(COUNT));
+            let before = bare.read(&page).unwrap();
+            bare.write(write.clone()).unwrap();
+            let after = bare.read(&page).unwrap();
+            // A view from before the write and views from after it take turns, so each meets what the others remember.
+            let alternate = |old: &Snapshot<'_>| {
+                db.write(write).unwrap();
+                let mut keys = Vec::new();
+                for _ in 0..2 {
+                    assert!(old.read(ENV, &page)? == before, "seed {seed}: {page:?}");
+                    let budget = Budget::new(&|| false);
+                    assert!(db.database.read(ENV, &page, &budget, 0)? == after, "seed {seed}: {page:?}");
+                    keys.push(budget.examined.get().keys);
+                }
+                Ok(keys[1] < keys[0])
+            };
+            savings += u64::from(db.database.with_snapshot(&Budget::new(&|| false), 0, alternate).unwrap());
+        }
+    }
+    assert!(savings > 0);
 }

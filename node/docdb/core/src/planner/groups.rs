@@ -6,9 +6,10 @@
 use bson::Bson;
 
 use super::bounds::{Bounds, covers};
+use super::top::Top;
 use super::{Access, FETCH_COST, Plan, SCAN_COST, Ties, usable};
 use crate::catalog::{Collection, Index};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::index_entries::{entry_id, prefix_length};
 use crate::kv::{Direction, Family};
 use crate::query::Query;
@@ -38,18 +39,35 @@ pub(crate) fn distinct<'a>(
     Some(Scan::new(snapshot, collection, plan, query))
 }
 
-/// The first match of each group in the order of `all`, and with `needs_last` also the last.
+/// The first match of each group in the order of `all`, and with `needs_last` also the last. It may leave out
+/// the groups that `top` drops.
 pub(crate) fn ends<'a>(
     snapshot: &Snapshot<'a>,
     all: &Scan<'a>,
     query: &Query,
     key: &Key,
     needs_last: bool,
+    top: Option<&Top>,
+) -> Result<Option<Scan<'a>>> {
+    let in_turn = firsts_in_turn(all.collection, &all.plan, key).filter(|_| !needs_last);
+    if (in_turn.is_none() || top.is_some())
+        && let Some(scan) = picked_ends(snapshot, all, query, key, needs_last, top)?
+    {
+        return Ok(Some(scan));
+    }
+    Ok(in_turn.map(|plan| Scan::new(snapshot, all.collection, plan, query)))
+}
+
+/// Like [`ends`], by reading all its keys before the first document.
+fn picked_ends<'a>(
+    snapshot: &Snapshot<'a>,
+    all: &Scan<'a>,
+    query: &Query,
+    key: &Key,
+    needs_last: bool,
+    top: Option<&Top>,
 ) -> Result<Option<Scan<'a>>> {
     let collection = all.collection;
-    if let Some(plan) = firsts_in_turn(collection, &all.plan, key).filter(|_| !needs_last) {
-        return Ok(Some(Scan::new(snapshot, collection, plan, query)));
-    }
     let (Key::Field(path), false) = (key, query.sort.is_collated()) else {
         return Ok(None);
     };
@@ -70,7 +88,11 @@ pub(crate) fn ends<'a>(
             return Ok(None);
         }
     }
-    groups.into_scan(snapshot, query, sorted, ids).map(Some)
+    groups.sort(sorted, ids)?;
+    if let Some(top) = top {
+        top.cut(&mut groups.picked, groups.index, groups.fields - 1)?;
+    }
+    Ok(Some(groups.into_scan(snapshot, query)))
 }
 
 /// Turns a plan that reads only matches, in order and group by group, into one that reads the first of each group.
@@ -121,7 +143,8 @@ pub(crate) fn extremes<'a>(
             return Ok(None);
         }
     }
-    groups.into_scan(snapshot, query, &[], Direction::Forward).map(Some)
+    groups.sort(&[], Direction::Forward)?;
+    Ok(Some(groups.into_scan(snapshot, query)))
 }
 
 /// A match for each value at `path` and each element of an array there. With `needs_first`, it is the first one.
@@ -150,12 +173,32 @@ pub(crate) fn elements<'a>(
     if !groups.pick(snapshot, 0, (Direction::Forward, Direction::Forward), &pick)? {
         return Ok(None);
     }
-    groups.into_scan(snapshot, query, &[], Direction::Forward).map(Some)
+    groups.sort(&[], Direction::Forward)?;
+    Ok(Some(groups.into_scan(snapshot, query)))
 }
 
 /// The bytes of one field of a key.
-fn field<'k>(index: &Index, key: &'k [u8], at: usize) -> Result<&'k [u8]> {
+pub(super) fn field<'k>(index: &Index, key: &'k [u8], at: usize) -> Result<&'k [u8]> {
     Ok(&key[prefix_length(index, key, at)?..prefix_length(index, key, at + 1)?])
+}
+
+/// Appends the value that `values` have at `path` to a sort key.
+pub(super) fn append_field(
+    key: &mut Vec<u8>,
+    index: &Index,
+    values: &[u8],
+    path: &str,
+    descending: bool,
+) -> Result<()> {
+    let Some(at) = index.spec.fields.iter().position(|it| it.path == path) else {
+        return Err(Error::internal("groups are sorted by a field that their index lacks"));
+    };
+    let start = key.len();
+    key.extend_from_slice(field(index, values, at)?);
+    if index.spec.fields[at].descending != descending {
+        invert(&mut key[start..]);
+    }
+    Ok(())
 }
 
 fn value(index: &Index, key: &[u8], at: usize) -> Result<Bson> {
@@ -173,6 +216,14 @@ enum Pick {
     GiveUp,
 }
 
+/// An entry that was picked.
+pub(super) struct Row {
+    /// The beginning of its key.
+    pub(super) values: Vec<u8>,
+    id: Vec<u8>,
+    sort_key: Vec<u8>,
+}
+
 /// The entries of all matches in one index, where those that agree on the first `fields` fields are a group.
 struct Groups<'a> {
     collection: &'a Collection,
@@ -180,8 +231,7 @@ struct Groups<'a> {
     index: &'a Index,
     bounds: Bounds,
     fields: usize,
-    /// The leading values and the `_id` of each entry that was picked.
-    picked: Vec<(Vec<u8>, Vec<u8>)>,
+    picked: Vec<Row>,
     bytes: usize,
     keys: u64,
 }
@@ -231,7 +281,7 @@ impl<'a> Groups<'a> {
         let count_max = load_tally(snapshot.view, self.collection.id)?.documents * SCAN_COST / FETCH_COST;
         let is_in_id_order = tied == index.spec.fields.len() && direction == ids;
         let mut entries = cursor::ranges(snapshot.view, Family::Index, &self.bounds.ranges, direction);
-        let mut has_entry = entries.advance()?;
+        let (mut has_entry, mut leaving) = (entries.advance()?, cursor::Leaving::default());
         while has_entry {
             let values = entries.key()[..prefix_length(index, entries.key(), tied)?].to_vec();
             let pick = choose(&values)?;
@@ -242,50 +292,39 @@ impl<'a> Groups<'a> {
                 let id = entry_id(index, entries.key(), entries.value())?;
                 if pick == Pick::All || self.picked.len() == earlier {
                     self.bytes += values.len() + id.len() + 2 * GATHERED_ID_OVERHEAD_BYTES;
-                    self.picked.push((values.clone(), id.to_vec()));
-                } else if (id < self.picked[earlier].1.as_slice()) == (ids == Direction::Forward) {
-                    id.clone_into(&mut self.picked[earlier].1);
+                    self.picked.push(Row { values: values.clone(), id: id.to_vec(), sort_key: Vec::new() });
+                } else if (id < self.picked[earlier].id.as_slice()) == (ids == Direction::Forward) {
+                    id.clone_into(&mut self.picked[earlier].id);
                 }
                 if pick == Pick::GiveUp || self.picked.len() as u64 > count_max || self.bytes > budget.memory_bytes_max
                 {
                     return Ok(false);
                 }
                 wants_more = pick == Pick::All || (pick == Pick::First && !is_in_id_order);
-                has_entry = entries.advance()?;
+                has_entry = !wants_more || entries.advance()?;
             }
             let group = &values[..prefix_length(index, &values, self.fields)?];
-            has_entry = has_entry && cursor::leave(entries.as_mut(), group, direction)?;
+            has_entry = has_entry && leaving.leave(entries.as_mut(), group, direction)?;
         }
         Ok(true)
     }
 
-    /// A scan of the picked documents, ordered by some of their leading values and then by `_id`.
-    fn into_scan(
-        self,
-        snapshot: &Snapshot<'a>,
-        query: &Query,
-        sorted: &[SortField],
-        ids: Direction,
-    ) -> Result<Scan<'a>> {
-        let mut scan = Scan::new(snapshot, self.collection, self.plan(), query);
-        let (index, mut rows) = (self.index, self.picked);
-        let position = |sort: &SortField| index.spec.fields.iter().position(|it| it.path == sort.path.as_str());
-        let sorted: Vec<_> = sorted.iter().filter_map(|sort| Some((position(sort)?, sort.descending))).collect();
-        for (values, _) in &mut rows {
-            let mut key = Vec::with_capacity(values.len());
-            for &(at, descending) in &sorted {
-                let start = key.len();
-                key.extend_from_slice(field(index, values, at)?);
-                if index.spec.fields[at].descending != descending {
-                    invert(&mut key[start..]);
-                }
+    /// Orders the picked entries by some of their leading values and then by `_id`, and keeps one for each document.
+    fn sort(&mut self, sorted: &[SortField], ids: Direction) -> Result<()> {
+        for row in &mut self.picked {
+            for sort in sorted {
+                append_field(&mut row.sort_key, self.index, &row.values, sort.path.as_str(), sort.descending)?;
             }
-            *values = key;
         }
         let by_id = |a: &[u8], b: &[u8]| if ids == Direction::Forward { a.cmp(b) } else { b.cmp(a) };
-        rows.sort_unstable_by(|a, b| a.0.cmp(&b.0).then_with(|| by_id(&a.1, &b.1)));
-        rows.dedup();
-        scan.start_with(rows.into_iter().map(|(_, id)| id).collect(), self.keys);
-        Ok(scan)
+        self.picked.sort_unstable_by(|a, b| a.sort_key.cmp(&b.sort_key).then_with(|| by_id(&a.id, &b.id)));
+        self.picked.dedup_by(|a, b| a.id == b.id);
+        Ok(())
+    }
+
+    fn into_scan(self, snapshot: &Snapshot<'a>, query: &Query) -> Scan<'a> {
+        let mut scan = Scan::new(snapshot, self.collection, self.plan(), query);
+        scan.start_with(self.picked.into_iter().map(|row| row.id).collect(), self.keys);
+        scan
     }
 }

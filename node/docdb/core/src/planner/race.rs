@@ -7,14 +7,13 @@
 
 use super::special::probe;
 use super::{Access, Plan, whole};
-use crate::catalog::{Collection, Index};
+use crate::catalog::Collection;
 use crate::error::{ErrorCode, Result};
-use crate::index_entries::entry_id;
 use crate::kv::{Cursor, Direction, Family};
 use crate::limits::{PLANNER_PROBE_KEYS_MAX, PLANNER_TRIAL_BYTES_MAX, PLANNER_TRIAL_MATCHES_MAX};
 use crate::query::Query;
 use crate::read::Snapshot;
-use crate::scan::{Effort, GATHERED_ID_OVERHEAD_BYTES, Gathering, Progress, Scan, cursor};
+use crate::scan::{Effort, FirstIds, GATHERED_ID_OVERHEAD_BYTES, Progress, Scan, cursor};
 use crate::state::load_tally;
 
 /// The cost of reading and matching the next document of a collection scan. Reading an index key costs 1.
@@ -36,8 +35,8 @@ struct Candidate<'a> {
     uncounted: Option<Vec<Box<dyn Cursor + 'a>>>,
     /// Keys that were counted, and their bytes.
     counted: (u64, usize),
-    /// The first `_id`s among the counted keys, if the plan would otherwise read those keys again to find them.
-    first_ids: Option<(&'a Index, Gathering)>,
+    /// Takes the place of those ranges if the plan needs only their first `_id`s.
+    first_ids: Option<FirstIds<'a>>,
     /// `scan.plan.cost` is the cost of the whole plan.
     is_final: bool,
     /// Multiplies its cost while it is not final.
@@ -53,7 +52,8 @@ pub(super) fn run<'a>(
     let documents = load_tally(snapshot.view, collection.id)?.documents;
     let mut candidates: Vec<_> =
         plans.into_iter().map(|plan| Candidate::new(snapshot, collection, plan, query, documents)).collect();
-    let mut planning = Effort { keys_examined: handicap_long_trials(&mut candidates)?, ..Effort::default() };
+    let probed = handicap_long_trials(&mut candidates, query.wanted().unwrap_or_default())?;
+    let mut planning = Effort { keys_examined: probed, ..Effort::default() };
     let mut failed = Vec::new();
     let winner = loop {
         let bound = |at: &usize| {
@@ -72,8 +72,8 @@ pub(super) fn run<'a>(
         }
     };
     let mut scan = winner.scan;
-    match (winner.first_ids, winner.uncounted.as_deref()) {
-        (Some((_, ids)), Some([])) => scan.start_with(ids.finish(), winner.counted.0),
+    match winner.first_ids {
+        Some(ids) if winner.is_final => scan.start_with(ids.finish(), winner.counted.0),
         _ => planning.keys_examined += winner.counted.0,
     }
     for loser in candidates.into_iter().chain(failed) {
@@ -87,7 +87,7 @@ pub(super) fn run<'a>(
 
 /// Compares the indexes that would be tried by their first keys, which cost far less than documents. Returns the number
 /// of keys that it has read.
-fn handicap_long_trials(candidates: &mut [Candidate<'_>]) -> Result<u64> {
+fn handicap_long_trials(candidates: &mut [Candidate<'_>], wanted: u64) -> Result<u64> {
     let is_trial = |it: &&mut Candidate<'_>| it.uncounted.is_none() && it.scan.plan.access.index().is_some();
     let trials: Vec<_> = candidates.iter_mut().filter(is_trial).collect();
     if trials.len() < 2 {
@@ -103,13 +103,18 @@ fn handicap_long_trials(candidates: &mut [Candidate<'_>]) -> Result<u64> {
     if sizes.iter().any(|size| *size < PLANNER_PROBE_KEYS_MAX) {
         for (trial, _) in trials.into_iter().zip(&sizes).filter(|(_, size)| **size == PLANNER_PROBE_KEYS_MAX) {
             trial.handicap = HANDICAP;
+            // It reads at least this many entries, so it is not tried at all against a plan that needs few.
+            trial.scan.plan.cost = wanted.min(PLANNER_PROBE_KEYS_MAX) * (1 + FETCH_COST);
         }
     }
     Ok(sizes.iter().sum())
 }
 
 impl<'a> Candidate<'a> {
-    fn new(snapshot: &Snapshot<'a>, collection: &'a Collection, mut plan: Plan, query: &Query, documents: u64) -> Self {
+    fn new(snapshot: &Snapshot<'a>, collection: &'a Collection, plan: Plan, query: &Query, documents: u64) -> Self {
+        let mut scan = Scan::new(snapshot, collection, plan, query);
+        let first_ids = FirstIds::new(&scan, query, documents);
+        let plan = &mut scan.plan;
         let stops_early = plan.streams() && query.wanted().is_some();
         let is_whole = plan.access == whole(collection);
         let (mut uncounted, mut is_final) = (None, false);
@@ -121,6 +126,8 @@ impl<'a> Candidate<'a> {
                 true => PROHIBITIVE_COST - 1,
                 false => documents * (SCAN_COST + if plan.ordered { 0 } else { SORT_COST }),
             };
+        } else if first_ids.is_some() {
+            uncounted = Some(Vec::new());
         } else if !stops_early {
             let mut cursors = Vec::new();
             for branch in plan.access.branches() {
@@ -133,21 +140,7 @@ impl<'a> Candidate<'a> {
             }
             uncounted = Some(cursors);
         }
-        let first_ids = match plan.access {
-            Access::Index { at, .. } if plan.gathers => {
-                let ids = Gathering::new(&plan, query, snapshot.budget);
-                ids.is_bounded().then_some((&collection.indexes[at], ids))
-            }
-            _ => None,
-        };
-        Self {
-            scan: Scan::new(snapshot, collection, plan, query),
-            uncounted,
-            counted: (0, 0),
-            first_ids,
-            is_final,
-            handicap: 1,
-        }
+        Self { scan, uncounted, counted: (0, 0), first_ids, is_final, handicap: 1 }
     }
 
     fn measure(&mut self, query: &Query, documents: u64) -> Result<()> {
@@ -162,21 +155,15 @@ impl<'a> Candidate<'a> {
         let (plan, budget) = (&mut self.scan.plan, self.scan.budget);
         let cursors = self.uncounted.get_or_insert_default();
         let (keys, bytes) = &mut self.counted;
-        let until = *keys + turn;
-        while *keys < until
-            && let Some(cursor) = cursors.last_mut()
-        {
-            if cursor.advance()? {
-                *keys += 1;
-                *bytes += cursor.key().len() + GATHERED_ID_OVERHEAD_BYTES;
+        let (until, mut is_complete) = (*keys + turn, false);
+        while *keys < until && !is_complete {
+            let has_key = match &mut self.first_ids {
+                Some(ids) => ids.advance()?,
+                None => count_key(cursors, bytes)?,
+            };
+            (*keys, is_complete) = (*keys + u64::from(has_key), !has_key);
+            if has_key {
                 budget.check_time(*keys)?;
-                if let Some((index, ids)) = &mut self.first_ids
-                    && !ids.offer(entry_id(index, cursor.key(), cursor.value())?)
-                {
-                    self.first_ids = None;
-                }
-            } else {
-                cursors.pop();
             }
         }
         // The number of entries that are held, and that lead to a document.
@@ -197,7 +184,7 @@ impl<'a> Candidate<'a> {
             Access::Collection { .. } => *keys * SCAN_COST + sorted * SORT_COST,
             _ => *keys + fetched * FETCH_COST + sorted * SORT_COST,
         };
-        self.is_final = cursors.is_empty() || is_too_large;
+        self.is_final = is_complete || is_too_large;
         Ok(())
     }
 
@@ -228,4 +215,16 @@ impl<'a> Candidate<'a> {
         };
         Ok(())
     }
+}
+
+/// Reads the next key of some cursors, and adds to `bytes` what holding it would take. False after the last.
+fn count_key(cursors: &mut Vec<Box<dyn Cursor + '_>>, bytes: &mut usize) -> Result<bool> {
+    while let Some(cursor) = cursors.last_mut() {
+        if cursor.advance()? {
+            *bytes += cursor.key().len() + GATHERED_ID_OVERHEAD_BYTES;
+            return Ok(true);
+        }
+        cursors.pop();
+    }
+    Ok(false)
 }

@@ -62,7 +62,7 @@ fn everyday_shapes_examine_what_mongodb_examines() {
         (count_op(&either), "index union", 101, 0),
         (page(either), "index union", 101, 101),
         (page(old), "index scan", 1000, 1000),
-        // Without a sort the result is in `_id` order, which takes every key of the range.
+        // Without a sort the result is in `_id` order, which at first takes every key of the range.
         (find_op(find(&doc! { "createdAt": { "$gte": at(16_400) } }, &none, 0, Some(20))), "index scan", 3600, 21),
         (count_op(&done_in_shop), "index scan", 101, 101),
         (page(done_in_shop), "index scan", 35, 35),
@@ -114,6 +114,9 @@ fn lists_and_reports_examine_what_they_return() {
     let unwind = |path: &str, keeps: bool| doc! { "$unwind": { "path": path, "preserveNullAndEmptyArrays": keeps } };
     let by_user = |end: &str| doc! { "$group": { "_id": "$user", "at": { end: "$at" } } };
     let by_id = || doc! { "$sort": { "_id": 1 } };
+    let newest_users = |sort: Document, end: &str| {
+        aggregate_op(&[doc! { "$sort": sort }, by_user(end), doc! { "$sort": { "at": -1 } }, doc! { "$limit": 3 }])
+    };
     let of_goods = |mut lookup: Document| {
         lookup.extend(doc! { "from": COLLECTION, "as": "orders" });
         aggregate_op(&[doc! { "$limit": 5 }, doc! { "$lookup": lookup }])
@@ -133,6 +136,8 @@ fn lists_and_reports_examine_what_they_return() {
         (aggregate_op(&[doc! { "$sort": { "user": 1, "at": -1 } }, by_user("$first")]), 20, 20),
         (aggregate_op(&[doc! { "$sort": { "at": -1 } }, by_user("$first")]), 20, 20),
         (aggregate_op(&[doc! { "$sort": { "at": 1 } }, by_user("$last")]), 40, 40),
+        (newest_users(doc! { "user": -1, "at": -1 }, "$first"), 20, 3),
+        (newest_users(doc! { "at": 1 }, "$last"), 40, 6),
         (aggregate_op(&[by_user("$max"), by_id()]), 20, 20),
         (aggregate_op(&[doc! { "$group": { "_id": null, "at": { "$min": "$at" } } }]), 1, 1),
         (aggregate_op(&[unwind("$user", true), doc! { "$group": { "_id": "$user" } }, by_id()]), 20, 20),
@@ -147,15 +152,39 @@ fn lists_and_reports_examine_what_they_return() {
         let (keys, documents) = (plan.get_i64("keysExamined").unwrap(), plan.get_i64("documentsExamined").unwrap());
         assert!(keys <= keys_max && documents <= documents_max, "{plan}");
     }
-    // The user has few orders, so the other index in this order gets one short trial.
+    // The user has few orders, so the other index in this order gets no trial.
     db.index("good_at", &doc! { "good": 1, "at": 1 }, false, IndexOptions::default()).unwrap();
     let filter = doc! { "user": "u1", "good": { "$in": (10..30).collect::<Vec<_>>() } };
     let plan = db.explain(find_op(find(&filter, &doc! { "at": -1 }, 0, Some(100))));
-    assert!(plan.get_document("planning").unwrap().get_i64("documentsExamined").unwrap() <= 8, "{plan}");
+    assert_eq!(plan.get_document("planning").unwrap().get_i64("documentsExamined").unwrap(), 0, "{plan}");
     // The keys that the planner counts for an unsorted page are not read again.
     let plan = db.explain(find_op(find(&late, &doc! {}, 0, Some(10))));
     let planning = plan.get_document("planning").unwrap().get_i64("keysExamined").unwrap();
     assert_eq!(plan.get_i64("keysExamined").unwrap() + planning, 200, "{plan}");
+}
+
+#[test]
+fn an_unsorted_page_reads_the_keys_of_a_range_once() {
+    let order = |n: i32| doc! { "_id": n, "at": at(n) };
+    let db = Fixture::with(&(0..6000).map(order).collect::<Vec<_>>());
+    db.index("at", &doc! { "at": 1 }, false, IndexOptions::default()).unwrap();
+    // The first `_id` of the page, and the keys and documents that its plans examine.
+    let page = |from: i32| {
+        let op = find_op(find(&doc! { "at": { "$gte": at(from) } }, &doc! {}, 0, Some(20)));
+        let plan = db.explain(op.clone());
+        let planning = plan.get_document("planning").unwrap();
+        let both = |name: &str| plan.get_i64(name).unwrap() + planning.get_i64(name).unwrap();
+        (db.documents(&op).unwrap()[0].get_i32("_id").unwrap(), both("keysExamined"), both("documentsExamined"))
+    };
+    assert_eq!(page(3000).1, 3000);
+    for from in [3000, 3120, 4567] {
+        let (first, keys, documents) = page(from);
+        assert!(first == from && keys <= 256 && documents <= 250, "{from}: {first}, {keys}, {documents}");
+    }
+    // Only the stretch that a write has changed is read again.
+    db.insert(&[doc! { "_id": -1, "at": at(5000) }]);
+    let (first, keys, _) = page(3000);
+    assert!(first == -1 && keys <= 3 * 128, "{first}, {keys}");
 }
 
 #[test]

@@ -16,6 +16,9 @@ const SEPARATE_CURSORS_MAX: usize = 8;
 /// A seek costs about as much as this many steps.
 const STEPS_BEFORE_SEEK: usize = 8;
 
+/// After this many seeks in a row, a cursor checks whether the groups have become small.
+const SEEK_SERIES_MAX: usize = 64;
+
 /// The entries of ascending, disjoint ranges.
 pub(crate) fn ranges<'a>(
     view: &'a dyn View,
@@ -145,21 +148,44 @@ impl Cursor for Chained<'_> {
     }
 }
 
-/// Moves a cursor, which must be at an entry, on until its key does not begin with `prefix`. False at the end.
-pub(crate) fn leave(entries: &mut dyn Cursor, prefix: &[u8], direction: Direction) -> StorageResult<bool> {
-    let mut steps = 0;
-    while entries.key().starts_with(prefix) {
-        if steps == STEPS_BEFORE_SEEK {
-            // A cursor looks only at the bound that it reaches first.
-            let beyond = KeyRange { start: after_prefix(prefix), end: prefix.to_vec() };
-            return entries.skip_to(&beyond, direction);
+/// Moves a cursor from group to group: by steps while groups are small, and by seeks while they are large.
+#[derive(Default)]
+pub(crate) struct Leaving {
+    /// The length of the current series of seeks. It doubles each time that steps do not leave a group.
+    series: usize,
+    seeks_left: usize,
+}
+
+impl Leaving {
+    /// Moves a cursor, which must be at an entry, on until its key does not begin with `prefix`. False at the end.
+    pub(crate) fn leave(
+        &mut self,
+        entries: &mut dyn Cursor,
+        prefix: &[u8],
+        direction: Direction,
+    ) -> StorageResult<bool> {
+        let steps_max = if self.seeks_left == 0 { STEPS_BEFORE_SEEK } else { 0 };
+        let mut steps = 0;
+        while entries.key().starts_with(prefix) {
+            if steps == steps_max {
+                if self.seeks_left == 0 {
+                    self.series = (2 * self.series).clamp(1, SEEK_SERIES_MAX);
+                    self.seeks_left = self.series;
+                } else {
+                    self.seeks_left -= 1;
+                }
+                // A cursor looks only at the bound that it reaches first.
+                let beyond = KeyRange { start: after_prefix(prefix), end: prefix.to_vec() };
+                return entries.skip_to(&beyond, direction);
+            }
+            if !entries.advance()? {
+                return Ok(false);
+            }
+            steps += 1;
         }
-        if !entries.advance()? {
-            return Ok(false);
-        }
-        steps += 1;
+        *self = Self::default();
+        Ok(true)
     }
-    Ok(true)
 }
 
 /// [`index_entries::prefix_length`], with the error of a cursor.
@@ -175,7 +201,7 @@ pub(super) fn distinct<'a>(
     direction: Direction,
 ) -> Box<dyn Cursor + 'a> {
     let entries = ranges(view, Family::Index, within, direction);
-    Box::new(Distinct { entries, index, fields, direction, prefix: Vec::new() })
+    Box::new(Distinct { entries, index, fields, direction, prefix: Vec::new(), leaving: Leaving::default() })
 }
 
 struct Distinct<'a> {
@@ -183,14 +209,18 @@ struct Distinct<'a> {
     index: &'a Index,
     fields: usize,
     direction: Direction,
-    /// The key prefix of the current entry; empty before the first.
+    /// The key prefix of the current entry; empty if there is none.
     prefix: Vec<u8>,
+    leaving: Leaving,
 }
 
 impl Cursor for Distinct<'_> {
     fn advance(&mut self) -> StorageResult<bool> {
-        let has_entry = self.entries.advance()?
-            && (self.prefix.is_empty() || leave(self.entries.as_mut(), &self.prefix, self.direction)?);
+        let has_entry = match self.prefix.is_empty() {
+            true => self.entries.advance()?,
+            false => self.leaving.leave(self.entries.as_mut(), &self.prefix, self.direction)?,
+        };
+        self.prefix.clear();
         if has_entry {
             let key = self.entries.key();
             key[..prefix_length(self.index, key, self.fields)?].clone_into(&mut self.prefix);
@@ -306,5 +336,54 @@ impl Cursor for Merged<'_> {
 
     fn value(&self) -> &[u8] {
         self.current.as_ref().map_or(&[], |input| input.cursor.value())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Keys of a group's number and a position in it.
+    struct Counting {
+        keys: Vec<[u8; 2]>,
+        at: usize,
+        steps: usize,
+        seeks: usize,
+    }
+
+    impl Cursor for Counting {
+        fn advance(&mut self) -> StorageResult<bool> {
+            (self.at, self.steps) = (self.at + 1, self.steps + 1);
+            Ok(self.at < self.keys.len())
+        }
+
+        fn skip_to(&mut self, range: &KeyRange, direction: Direction) -> StorageResult<bool> {
+            self.at = self.keys.partition_point(|key| range.is_ahead_of(key, direction));
+            self.seeks += 1;
+            Ok(self.at < self.keys.len())
+        }
+
+        fn key(&self) -> &[u8] {
+            &self.keys[self.at]
+        }
+
+        fn value(&self) -> &[u8] {
+            &[]
+        }
+    }
+
+    #[test]
+    fn large_groups_are_left_by_seeks_and_small_ones_by_steps() {
+        // The number of large groups before the small ones, and the most steps and seeks.
+        for (large, steps_max, seeks_max) in [(200, 80, 200), (0, 400, 0), (20, 400, 40)] {
+            let group = |group: u8| (0..if group < large { 50 } else { 2 }).map(move |at| [group, at]);
+            let mut cursor = Counting { keys: (0..200).flat_map(group).collect(), at: 0, steps: 0, seeks: 0 };
+            let mut leaving = Leaving::default();
+            for group in 0..200 {
+                assert_eq!(cursor.key(), [group, 0]);
+                assert_eq!(leaving.leave(&mut cursor, &[group], Direction::Forward).unwrap(), group < 199);
+            }
+            assert!(cursor.steps <= steps_max && cursor.seeks <= seeks_max, "{}, {}", cursor.steps, cursor.seeks);
+        }
     }
 }

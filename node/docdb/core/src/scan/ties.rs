@@ -1,6 +1,6 @@
 //! Reads an index backward, but the entries with equal values forward, which is the order of their `_id`s.
 
-use super::cursor::{leave, prefix_length};
+use super::cursor::{Leaving, prefix_length};
 use crate::catalog::Index;
 use crate::kv::{Cursor, Direction, Family, KeyRange, StorageResult, View};
 
@@ -42,7 +42,7 @@ impl ForwardTies<'_> {
         let run = KeyRange::prefix(&self.held[0][..length]);
         self.held.clear();
         self.long_run.insert(self.view.scan(Family::Index, &run, Direction::Forward)).advance()?;
-        leave(self.entries.as_mut(), &run.start, Direction::Backward)
+        Leaving::default().leave(self.entries.as_mut(), &run.start, Direction::Backward)
     }
 }
 

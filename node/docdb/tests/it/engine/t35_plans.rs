@@ -6,7 +6,7 @@ use yunbase_docdb::sort::Sort;
 use yunbase_docdb::{Budget, ErrorCode};
 
 use super::generate::Generator;
-use super::harness::{Db, find, memory, raw, rocks};
+use super::harness::{Db, find, memory, raw, rocks, update};
 
 fn query(filter: Document, sort: Document) -> FindOp {
     FindOp { filter: raw(&filter), sort: raw(&sort), ..FindOp::default() }
@@ -193,6 +193,23 @@ fn seeks_past_groups_and_ties_agree_with_steps() {
             }
         }
     }
+}
+
+#[test]
+fn an_unsorted_page_follows_writes_to_the_stretches_that_it_leaves_out() {
+    let folder = tempfile::tempdir().unwrap();
+    let db = rocks(folder.path());
+    db.create("c");
+    db.index("c", &[("at", false)], false).unwrap();
+    for start in [0, 500, 1000, 1500] {
+        db.insert("c", &(start..start + 500).map(|n| doc! { "_id": n, "at": n }).collect::<Vec<_>>()).unwrap();
+    }
+    db.finish_builds();
+    let page = FindOp { limit: Some(1), ..query(doc! { "at": { "$gte": 1000 } }, doc! {}) };
+    let keys = || db.explain(find("c", page.clone())).get_i64("keysExamined").unwrap();
+    assert_eq!([keys(), keys()], [1000, 128]);
+    db.update("c", update(doc! { "_id": 900 }, doc! { "$set": { "at": 1700 } })).unwrap();
+    assert_eq!(db.find_op("c", page).unwrap().0, [doc! { "_id": 900, "at": 1700 }]);
 }
 
 #[test]
