@@ -14,6 +14,9 @@ mod special;
 #[cfg(test)]
 mod tests;
 pub(crate) mod top;
+mod witness;
+
+use bson::RawBsonRef;
 
 pub(crate) use bounds::ranges;
 pub(crate) use race::{FETCH_COST, SCAN_COST};
@@ -22,11 +25,14 @@ use crate::catalog::{Collection, Index};
 use crate::error::{Error, Result};
 use crate::filter::{Filter, Hint, Interval};
 use crate::keys;
-use crate::kv::{Direction, KeyRange};
+use crate::kv::{Direction, KeyRange, after_prefix};
 use crate::query::Query;
 use crate::read::Snapshot;
 use crate::scan::Scan;
+use crate::value::key::encoded;
+use crate::value::{Path, encode_value};
 use bounds::Bounds;
+use witness::Witness;
 
 /// Where documents come from. `at` is the position of an index in the catalog. Ranges are ascending and disjoint.
 #[derive(Debug, Clone, PartialEq)]
@@ -101,6 +107,7 @@ pub(crate) struct Plan {
     /// An index is read backward, but the entries of each key forward.
     pub(crate) turns_ties: bool,
     ties: Ties,
+    pub(crate) witness: Option<Witness>,
     /// The `_id`s of possible matches that an automatic index holds outside its order.
     pub(crate) irregular: Vec<Vec<u8>>,
     /// Entries that planning has counted or tried. A lower bound for a plan that lost.
@@ -121,6 +128,7 @@ impl Plan {
             repeats: false,
             turns_ties: false,
             ties: Ties::IdAscending,
+            witness: None,
             irregular: Vec::new(),
             examined: 0,
             cost: 0,
@@ -147,6 +155,31 @@ impl Plan {
 pub(crate) fn choose<'a>(snapshot: &Snapshot<'a>, collection: &'a Collection, query: &Query) -> Result<Scan<'a>> {
     let declared = candidates(snapshot, collection, query)?;
     automatic::choose(snapshot, collection, query, declared)
+}
+
+/// The plan for the documents that have `value` at `path`, if it takes no filter: the value is a common kind of key, and the path
+/// is `_id` or the only field of an index. A join asks for this once for each document.
+pub(crate) fn equal(collection: &Collection, path: &Path, value: RawBsonRef<'_>) -> Result<Option<Plan>> {
+    use RawBsonRef as V;
+    let is_key = matches!(value, V::String(_) | V::ObjectId(_) | V::Int32(_) | V::Int64(_));
+    if !is_key || path.parts().iter().any(|part| part.index.is_some()) {
+        return Ok(None);
+    }
+    let serves = |index: &Index| {
+        let has_values = index.is_ready() && !index.is_text() && !index.is_automatic() && index.geo_field().is_none();
+        has_values && index.partial.is_none() && matches!(&index.spec.fields[..], [only] if only.path == path.as_str())
+    };
+    let access = if path.as_str() == "_id" {
+        Access::Ids(vec![encoded(value)?])
+    } else if let Some(at) = collection.indexes.iter().position(serves) {
+        let index = &collection.indexes[at];
+        let mut key = keys::index_prefix(index.id);
+        encode_value(value, index.spec.fields[0].descending, &mut key)?;
+        Access::Index { at, ranges: vec![KeyRange { end: after_prefix(&key), start: key }] }
+    } else {
+        return Ok(None);
+    };
+    Ok(Some(Plan { exact: true, ..Plan::new(access, Some(Direction::Forward)) }))
 }
 
 /// Whether a query is certain to get its order without a sort.
@@ -223,6 +256,9 @@ fn candidates(snapshot: &Snapshot<'_>, collection: &Collection, query: &Query) -
     // A bounded index in the requested order reads a subset of what an unbounded one reads.
     if bounded.iter().any(|(_, _, plan)| plan.streams()) {
         unbounded.clear();
+    }
+    for (_, _, plan) in &mut bounded {
+        plan.witness = Witness::find(collection, plan, query)?;
     }
     let bounded = bounded.into_iter().map(|(_, _, plan)| plan);
     let indexed = bounded.chain(union).chain(unbounded);

@@ -42,6 +42,9 @@ pub(crate) const GATHERED_ID_OVERHEAD_BYTES: usize = 32;
 /// The deadline is checked before every document of this size, and only at intervals between smaller ones.
 const LARGE_DOCUMENT_BYTES: usize = 16 << 10;
 
+/// A witness is consulted only for the first keys of a scan. That bounds its cost where it rules nothing out.
+const WITNESSED_KEYS_MAX: u64 = 256;
+
 /// The work that a scan has done.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Effort {
@@ -271,7 +274,17 @@ impl<'a> Scan<'a> {
         if !self.plan.covered {
             let wanted = query.wanted().filter(|_| self.plan.ordered).unwrap_or(u64::MAX);
             let missing = wanted.saturating_sub(self.effort.documents_matched);
+            source.keeps_index_keys = self.plan.witness.is_some();
             source.prefetch(self.view, self.collection.id, missing.min(entries))?;
+        }
+        match self.consult_witness(source)? {
+            Some(false) => return Ok(true),
+            Some(true) if self.to_skip > 0 => {
+                self.to_skip -= 1;
+                self.effort.documents_matched += 1;
+                return Ok(true);
+            }
+            _ => {}
         }
         let id = source.id()?;
         if self.plan.covered
@@ -299,6 +312,18 @@ impl<'a> Scan<'a> {
             return Ok(true);
         }
         visit(id, document)
+    }
+
+    /// Whether the current entry is a match, if its document is not at hand and the plan's witness decides that.
+    fn consult_witness(&self, source: &Prefetching<'_>) -> Result<Option<bool>> {
+        let (Some(witness), Source::Entries(index, _)) = (&self.plan.witness, &source.source) else {
+            return Ok(None);
+        };
+        if source.document().is_some() || self.effort.keys_examined > WITNESSED_KEYS_MAX {
+            return Ok(None);
+        }
+        let is_listed = self.view.get(Family::Index, &witness.key(index, source.index_key())?)?.is_some();
+        Ok((!is_listed || witness.is_proof).then_some(is_listed))
     }
 
     /// A document with several entries is examined at the first of them.

@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, HashMap};
 
-use bson::{Document, RawDocument, doc};
+use bson::{Document, RawBsonRef, RawDocument, doc};
 
 use super::Request;
 use super::bucket::Bucketing;
@@ -26,11 +26,12 @@ use crate::error::{Error, Result};
 use crate::explain;
 use crate::filter::Filter;
 use crate::guard::{Joined, denied};
-use crate::planner::Plan;
+use crate::planner::{self, Plan};
 use crate::query::{Query, parse_filter};
 use crate::read::Snapshot;
 use crate::sample;
-use crate::scan::Effort;
+use crate::scan::{Effort, Scan};
+use crate::value::Path;
 
 /// Carries out the pipelines of one request.
 pub(super) struct Engine<'a> {
@@ -116,6 +117,31 @@ impl<'a> Engine<'a> {
         Ok(())
     }
 
+    /// Pushes the documents that have `value` at `path`, if [`planner::equal`] has a plan and the whole collection may be seen.
+    /// Returns whether it has.
+    pub(super) fn run_equal(
+        &self,
+        collection: &Collection,
+        path: &Path,
+        value: RawBsonRef<'_>,
+        sink: &mut dyn Sink,
+    ) -> Result<bool> {
+        let is_open = self.visible.as_ref().is_none_or(|all| all.get(&*collection.name).is_some_and(Filter::is_empty));
+        if !is_open || !self.snapshot.budget.optimize {
+            return Ok(false);
+        }
+        let Some(plan) = planner::equal(collection, path, value)? else {
+            return Ok(false);
+        };
+        let query = Query::by_filter(Filter::everything())?;
+        let mut scan = Scan::new(self.snapshot, collection, plan, &query);
+        self.run_scan(&mut scan, &query, &mut |document| Ok(sink.take(document)? == Flow::More))?;
+        if let Some(joins) = &self.joins {
+            note_join(&mut joins.borrow_mut(), collection, &scan.plan, scan.effort);
+        }
+        Ok(true)
+    }
+
     /// Pushes a whole collection, because it has no index for filters like `join`.
     pub(super) fn read_for_join(
         &self,
@@ -181,13 +207,7 @@ impl<'a> Engine<'a> {
         let mut chain = Chain::new(&mut links, sink);
         let mut push = |document: &RawDocument| Ok(chain.push(document)? == Flow::More);
         match &mut source {
-            Source::Scan(scan, query) => {
-                if !query.is_count {
-                    scan.examined_before = self.examined.get();
-                    scan.run(query, &mut |_, document| push(document))?;
-                }
-                self.examined.set(self.examined.get() + scan.effort.documents_examined);
-            }
+            Source::Scan(scan, query) => self.run_scan(scan, query, &mut push)?,
             Source::StoredCount(_) => {}
             Source::Sample { size, documents } => {
                 let mut state = self.next_seed();
@@ -197,6 +217,21 @@ impl<'a> Engine<'a> {
         }
         chain.finish()?;
         Ok((source, links))
+    }
+
+    /// Pushes the matches of a scan, unless it has counted them, and charges its documents to the request.
+    fn run_scan(
+        &self,
+        scan: &mut Scan<'_>,
+        query: &Query,
+        push: &mut dyn FnMut(&RawDocument) -> Result<bool>,
+    ) -> Result<()> {
+        if !query.is_count {
+            scan.examined_before = self.examined.get();
+            scan.run(query, &mut |_, document| push(document))?;
+        }
+        self.examined.set(self.examined.get() + scan.effort.documents_examined);
+        Ok(())
     }
 
     fn next_seed(&self) -> u64 {

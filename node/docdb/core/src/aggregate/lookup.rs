@@ -91,6 +91,11 @@ impl<'p> LookingUp<'p> {
         if let Table::Built(table) = &self.table {
             return table.find(&values, &mut self.gathered);
         }
+        if let (Some(collection), [value], None) = (self.collection, &values[..], &self.spec.pipeline)
+            && self.engine.run_equal(collection, foreign, *value, &mut self.gathered)?
+        {
+            return Ok(());
+        }
         let join = equality(foreign, &values)?;
         match &self.spec.pipeline {
             Some(pipeline) => self.run_pipeline(document, pipeline, Some(join)),

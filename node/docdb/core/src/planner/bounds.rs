@@ -18,7 +18,7 @@ pub(super) struct Bounds {
     /// Leading fields that are limited to a list of values.
     pub(super) points: usize,
     /// Leading fields that are limited to one value.
-    fixed: usize,
+    pub(super) fixed: usize,
     /// The field after the points is limited to ranges.
     has_range: bool,
     /// How the fields are bounded that the index does not know to have arrays.

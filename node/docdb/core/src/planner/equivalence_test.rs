@@ -97,7 +97,8 @@ impl Generator {
 
     /// Stages that a sort or a count may pass, and some that it may not.
     fn passed(&mut self) -> Vec<Document> {
-        let join = doc! { "$lookup": { "from": COLLECTION, "localField": "at", "foreignField": "_id", "as": "j" } };
+        let foreign = self.one_of(&["_id", "_id", "at", "tags"]);
+        let join = doc! { "$lookup": { "from": COLLECTION, "localField": "at", "foreignField": foreign, "as": "j" } };
         let unwind =
             |path: &str, keeps: bool| doc! { "$unwind": { "path": path, "preserveNullAndEmptyArrays": keeps } };
         let options = [
@@ -275,6 +276,39 @@ fn remembered_stretches_give_the_plain_page_beside_writes() {
                 Ok(keys[1] < keys[0])
             };
             savings += u64::from(db.database.with_snapshot(&Budget::new(&|| false), 0, alternate).unwrap());
+        }
+    }
+    assert!(savings > 0);
+}
+
+#[test]
+fn a_second_index_rules_out_only_what_the_filter_does() {
+    let seeds = std::env::var("YUNBASE_TEST_SEEDS").map_or(4, |count| count.parse().unwrap());
+    let mut savings = 0;
+    for seed in 0..seeds {
+        let mut generator =
+            Generator { random: StdRng::seed_from_u64(seed), odd_share: [0.0, 0.08][seed as usize % 2] };
+        let mut documents: Vec<_> = (0..120).map(|id| generator.document(id)).collect();
+        // The store in memory has every document at hand, except a large one.
+        for document in documents.iter_mut().filter(|_| generator.below(4) > 0) {
+            document.insert("text", "x".repeat(17 << 10));
+        }
+        let (bare, db) = (Fixture::with(&documents), Fixture::with(&documents));
+        for path in ["g", "k"] {
+            let mut keys = generator.signed(path);
+            db.index(path, &keys, false, IndexOptions::default()).unwrap();
+            keys.insert("at", 1);
+            db.index(&format!("{path}_at"), &keys, false, IndexOptions::default()).unwrap();
+        }
+        for _ in 0..60 {
+            let owners = vec![generator.value("g"), generator.value("g")];
+            let owner = generator.one_of(&[owners[0].clone(), bson!({ "$in": &owners })]);
+            let filter = doc! { "g": owner, "k": generator.value("k"), "$and": [generator.filter()] };
+            let sort = generator.one_of(&[doc! {}, doc! { "at": 1, "_id": 1 }, doc! { "at": -1, "_id": -1 }]);
+            let op = find_op(find(&filter, &sort, generator.one_of(&[0, 2]), Some(generator.one_of(&[1, 3, 20]))));
+            let budget = Budget::new(&|| false);
+            assert!(db.database.read(ENV, &op, &budget, 0) == bare.read(&op), "seed {seed}: {op:?}");
+            savings += u64::from(budget.examined.get().documents < budget.examined.get().keys);
         }
     }
     assert!(savings > 0);

@@ -188,6 +188,22 @@ fn an_unsorted_page_reads_the_keys_of_a_range_once() {
 }
 
 #[test]
+fn a_second_index_spares_the_documents_that_are_not_at_hand() {
+    // The store in memory has every document at hand, except a large one.
+    let order = |n: i32| doc! { "_id": n, "user": n % 10, "status": n % 3, "at": at(n), "text": "x".repeat(17 << 10) };
+    let db = Fixture::with(&(0..200).map(order).collect::<Vec<_>>());
+    db.insert(&(200..600).map(|n| doc! { "_id": n, "status": 0 }).collect::<Vec<_>>());
+    for path in ["user", "status"] {
+        db.index(path, &doc! { path: 1, "at": 1 }, false, IndexOptions::default()).unwrap();
+    }
+    let page = find_op(find(&doc! { "user": 0, "status": 0 }, &doc! { "at": -1 }, 2, Some(20)));
+    let ids: Vec<_> = db.documents(&page).unwrap().iter().map(|it| it.get_i32("_id").unwrap()).collect();
+    assert_eq!(ids, [120, 90, 60, 30, 0]);
+    let plan = db.explain(page);
+    assert_eq!((plan.get_i64("keysExamined").unwrap(), plan.get_i64("documentsExamined").unwrap()), (20, 5), "{plan}");
+}
+
+#[test]
 fn an_end_user_reads_their_own_orders_within_a_small_budget() {
     let db = orders();
     let guard = Guard {

@@ -19,6 +19,9 @@ pub(super) struct Prefetching<'a> {
     pub(super) source: Source<'a>,
     /// The document keys of the current and following entries, with the documents that were cached.
     batch: VecDeque<(Vec<u8>, Option<Vec<u8>>)>,
+    /// The index keys of `batch`, if it was started while `keeps_index_keys` was set.
+    index_keys: VecDeque<Vec<u8>>,
+    pub(super) keeps_index_keys: bool,
     is_exhausted: bool,
     /// Set when most of a batch was not cached, so that further batches would only add work.
     is_cold: bool,
@@ -32,6 +35,8 @@ impl<'a> Prefetching<'a> {
         Self {
             source,
             batch: VecDeque::new(),
+            index_keys: VecDeque::new(),
+            keeps_index_keys: false,
             is_exhausted: false,
             is_cold: false,
             stepping: Stepping::default(),
@@ -40,6 +45,7 @@ impl<'a> Prefetching<'a> {
     }
 
     pub(super) fn advance(&mut self) -> Result<bool> {
+        self.index_keys.pop_front();
         self.batch.pop_front();
         self.is_reached = false;
         Ok(!self.batch.is_empty() || self.advance_source()?)
@@ -48,6 +54,11 @@ impl<'a> Prefetching<'a> {
     fn advance_source(&mut self) -> Result<bool> {
         self.is_exhausted = self.is_exhausted || !self.source.advance()?;
         Ok(!self.is_exhausted)
+    }
+
+    /// The index key of the current entry. Needs `keeps_index_keys`.
+    pub(super) fn index_key(&self) -> &[u8] {
+        self.index_keys.front().map_or_else(|| self.source.index_key(), Vec::as_slice)
     }
 
     /// The encoded `_id` of the current entry.
@@ -76,6 +87,7 @@ impl<'a> Prefetching<'a> {
         let mut keys = Vec::with_capacity(count);
         while keys.len() < count && (keys.is_empty() || self.advance_source()?) {
             keys.push(keys::document(collection, self.source.id()?));
+            self.index_keys.extend(self.keeps_index_keys.then(|| self.source.index_key().to_vec()));
         }
         let documents = view.get_cached(Family::Docs, &keys, LARGE_DOCUMENT_BYTES);
         self.is_cold = 2 * documents.iter().flatten().count() < keys.len();

@@ -44,6 +44,14 @@ impl Source<'_> {
         }
     }
 
+    /// The current key, if this is an index.
+    pub(super) fn index_key(&self) -> &[u8] {
+        match self {
+            Self::Entries(_, cursor) => cursor.key(),
+            Self::Documents(_) | Self::Ids(..) => &[],
+        }
+    }
+
     /// The fields at `paths` of the current index entry. `None` if the key does not preserve one of them.
     pub(super) fn covered(&self, paths: &[String]) -> Result<Option<RawDocumentBuf>> {
         let Self::Entries(index, cursor) = self else {
