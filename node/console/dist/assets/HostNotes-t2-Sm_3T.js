@@ -1,1 +1,0 @@
-export{t as default}from"./HostNotes-DZf5V0eO.js";

@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-BBsina6u.js";
