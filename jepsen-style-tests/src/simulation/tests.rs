@@ -81,5 +81,10 @@ fn notices_a_result_that_depends_on_the_node() {
 
 #[test]
 fn notices_returned_disks_without_the_history_check() {
-    assert_eq!(first_violation(Sabotage::NoHistoryCheck), "one history");
+    let options = SimulationOptions { sabotage: Some(Sabotage::NoHistoryCheck), ..SimulationOptions::default() };
+    // In some seeds, openraft itself stops at the second history before the judge sees it.
+    let mut outcomes = (1..=5 * SEEDS).map(|seed| run_seed(seed, &options).unwrap());
+    let found = outcomes.find(|outcome| outcome.violations.iter().any(|one| one.invariant == "one history"));
+    let failure = found.expect("no seed shows the bug");
+    assert_eq!(run_seed(failure.seed, &options).unwrap(), failure);
 }
