@@ -1,5 +1,5 @@
 'use strict';
-// Holds the commonest requests of a Mini Program to recorded numbers of allocations, database reads and Raft entries, on one node
+// Holds the commonest requests of a Mini Program and of the JSON API to recorded numbers of allocations, database reads and Raft entries, on one node
 // with the settings of a new project. Times vary between machines, but these counts do not. After a saving, lower the numbers.
 
 const test = require('node:test');
@@ -17,6 +17,8 @@ const RECORDED = {
   'the newest 20 through a function': { allocations: 481, reads: 23, entries: 0 },
   'the newest 20 through a nested call': { allocations: 706, reads: 24, entries: 0 },
   'get, update and add through a function': { allocations: 1297, reads: 11, entries: 3 },
+  'a document by id through the JSON API': { allocations: 128, reads: 1, entries: 0 },
+  'a search by distance through the JSON API': { allocations: 2902, reads: 10, entries: 0 },
 };
 /** For buffers that grow in other steps, and for the thread on which a search runs. */
 const ALLOCATIONS_MARGIN = 1.1;
@@ -56,6 +58,9 @@ const query = async (clauses) => (await post('/web', { action: 'database.getDocu
 /** A call, as it sends it. */
 const call = (name, event = {}, key = randomUUID(), attempt = 1) => (
   post(`/v1/functions/${name}`, event, { authorization: `Bearer ${token}`, 'idempotency-key': key, 'x-yunbase-attempt': String(attempt) }));
+/** An administrator's operation. Returns its documents. */
+const execute = async (operation) => (
+  (await post('/yunbase.v1.Data/Execute', { env: site.env, ...operation }, { authorization: `Bearer ${site.secretId}.${site.secretKey}` })).found.documents);
 
 const REQUESTS = {
   'a document by id': async () => assert.equal((await query({ query: '{"_id":"order-7"}', limit: 1 })).length, 1),
@@ -64,6 +69,11 @@ const REQUESTS = {
   'the newest 20 through a function': async () => assert.equal((await call('newest'))[19].at, 20),
   'the newest 20 through a nested call': async () => assert.equal((await call('nested', { name: 'newest' }))[19].at, 20),
   'get, update and add through a function': async () => assert.equal(await call('buy'), 12),
+  'a document by id through the JSON API': async () => assert.equal((await execute({ find: { collection: 'goods', filter: { _id: 'tea' } } })).length, 1),
+  'a search by distance through the JSON API': async () => {
+    const filter = { place: { $near: { $geometry: { type: 'Point', coordinates: [116.5, 39.5] } } } };
+    assert.equal((await execute({ find: { collection: 'stores', filter } })).length, 1);
+  },
 };
 
 const counts = async () => (await fetch(`${site.url}/costs`)).json();
@@ -91,7 +101,7 @@ test.before(async () => {
 
   const orders = { rules: 'PRIVATE', indexes: [{ name: 'newest', keys: { _openid: 1, at: -1 } }] };
   const policy = { invoke_default: "auth.loginType == 'WECHAT'" };
-  write('shop/yunbase.json', JSON.stringify({ preset: 'production', policy, collections: { orders, goods: {}, sales: {} } }));
+  write('shop/yunbase.json', JSON.stringify({ preset: 'production', policy, collections: { orders, goods: {}, sales: {}, stores: { indexes: [{ keys: { place: '2dsphere' } }] } } }));
   for (const [name, { source }] of Object.entries(FUNCTIONS)) {
     write(`shop/cloudfunctions/${name}/index.js`, source);
     write(`shop/cloudfunctions/${name}/config.json`, '{"timeout": 60}');
@@ -100,6 +110,7 @@ test.before(async () => {
   const rows = Array.from({ length: 40 }, (_, at) => JSON.stringify({ _id: `order-${at}`, _openid: OPENID, at, status: 'paid', items: [{ name: 'tea', count: 2 }] }));
   await site.cli('db', 'import', 'orders', write('orders.jsonl', rows.join('\n')));
   await site.cli('db', 'insert', 'goods', '{"_id": "tea", "price": 12, "sold": 0}');
+  await site.cli('db', 'insert', 'stores', '{"place": {"type": "Point", "coordinates": [116.4, 39.9]}}');
 });
 
 for (const [name, recorded] of Object.entries(RECORDED)) {
