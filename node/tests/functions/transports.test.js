@@ -33,15 +33,16 @@ async function outside(handle) {
   return `http://127.0.0.2:${await listen(http.createServer(handle), '127.0.0.2')}`;
 }
 
-/** Repeats the request that `prepare` returns until it takes exactly one read barrier. Background jobs and slow calls only add some. */
-async function untilOneBarrier(node, prepare) {
+/** Repeats the request that `prepare` returns until it takes at most `most` read barriers. Background jobs and slow calls only add some. */
+async function untilBarriers(node, most, prepare) {
   // Group 0 has no data of apps.
   const barriers = async () => (await (await fetch(`${node}/metrics`, { headers: ANEW })).text())
     .matchAll(/group_reads_total\{group="[1-9]\d*"\} (\d+)/g).reduce((sum, [, count]) => sum + Number(count), 0);
   await until(async () => {
     const [request, before] = [await prepare(), await barriers()];
     await request();
-    return await barriers() - before === 1;
+    const taken = await barriers() - before;
+    return taken >= 1 && taken <= most;
   }, { failOnError: true });
 }
 
@@ -196,15 +197,16 @@ test('the queries of a call and of its nested calls share one read barrier', asy
     return first + result + await read(event);
   };
   for (const node of dev.http) {
-    await untilOneBarrier(node, async () => async () => assert.equal(await run(code, { name }, { node }), 'ccc'));
+    await untilBarriers(node, 1, async () => async () => assert.equal(await run(code, { name }, { node }), 'ccc'));
   }
 });
 
-test("a user's first call loads her quota behind the barrier of her session check", async (t) => {
+test("a user's first call loads her quota and her ids behind the barrier of her session check", async (t) => {
   cli('policy', 'set', 'user.calls_per_day=1000000');
   t.after(() => cli('policy', 'set', 'user.calls_per_day=unlimited'));
   const [node] = dev.http;
-  await untilOneBarrier(node, async () => {
+  // Her quota and her ids would take three more. A new user usually also causes one in the background.
+  await untilBarriers(node, 2, async () => {
     const { token } = await newWechatUser();
     return () => run(() => 1, {}, { token, node });
   });

@@ -320,7 +320,10 @@ impl Calls {
         let deadline = Instant::now() + START_MAX + parts.engine.longest_run(runnable.worker.timeout);
         let invocation = async {
             parts.packages.ready(&call.env, &runnable.version).await?;
-            parts.invocation(call, resolved, deadline).await
+            // The lookup of the user's other ids needs no barrier of its own.
+            let (prepared, _) =
+                shared_barrier::backdated(arrived, pin!(parts.invocation(call, resolved, deadline))).await;
+            prepared
         };
         let (invocation, key) = match invocation.await {
             Ok(prepared) => (prepared.invocation, prepared.key),

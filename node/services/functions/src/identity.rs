@@ -22,6 +22,7 @@ use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::functions::keys::{FunctionKeys, Grant, KeyInUse, Right};
+use yunbase_base::shared_barrier;
 use yunbase_workers::Invocation;
 
 pub(crate) use self::payer::UID_PREFIX as PAYER_UID_PREFIX;
@@ -225,7 +226,8 @@ impl Identities {
             let scope = auth.scope(&call.env, &call.request_id, LOOKUP_TIMEOUT, None)?;
             auth.known_as(&scope, user).await
         };
-        let known = looked.await.map_err(|error| {
+        let since = shared_barrier::sent_at().unwrap_or_else(Instant::now);
+        let known = shared_barrier::read_since(since, Box::pin(looked)).await.map_err(|error| {
             let message = format!(
                 "the function did not run, because the caller's appid and unionid cannot be read: {}",
                 error.message
