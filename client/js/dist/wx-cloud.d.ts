@@ -1,4 +1,4 @@
-/*! yunbase wx-cloud 0.6.0 */
+/*! yunbase wx-cloud 0.7.0 */
 export interface InstallOptions {
     /** The address of the cluster, such as `https://api.example.com`. */
     url?: string;
