@@ -175,7 +175,8 @@ async function serveDetached() {
   await yunbase(['deploy']);
   await yunbase(['status']);
   assert.match(await (await fetch(`${URL}/console/`)).text(), /<script/);
-  passed('dev, deploy and the console');
+  assert.match(await (await fetch(`${URL}/console/manual/zh-CN/start/first-app`)).text(), /yunbase init my-app/);
+  passed('dev, deploy, the console and the manual');
 
   await onPhone(async (page, wx) => {
     page.setData({ draft: '你好', draftImage: wx.phone.tempFile(image, '.png') });
