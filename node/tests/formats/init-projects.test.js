@@ -1,13 +1,13 @@
 'use strict';
-// Deploys the projects that `yunbase init` of releases 0.5.0 and 0.6.0 wrote. Their archives omit the folder `miniprogram`, which a
-// deploy does not read. It uses the same ports as the other tests in this folder.
+// Deploys the projects that `yunbase init` of each release since 0.5.0 wrote. Their archives omit the folders `miniprogram` and `tests`,
+// which a deploy does not read. It uses the same ports as the other tests in this folder.
 
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const { after, before, test } = require('node:test');
 const { unpack } = require('./fixture');
 const { KEY } = require('./release-0.2.0/content');
-const { bootstrap, cli, enterScratch, rpc } = require('./release-0.2.0/operator');
+const { bootstrap, cli, enterScratch, execute, rpc } = require('./release-0.2.0/operator');
 
 let server;
 before(async () => {
@@ -28,6 +28,21 @@ async function assertDeploys(env) {
   const { preset, settings } = await rpc('Policies/GetPolicy', { env });
   assert.deepEqual([preset, settings.find(({ name }) => name === 'invoke_default').value], ['production', "auth.loginType == 'WECHAT'"]);
 }
+
+test('the project of 0.7.0 deploys unchanged', async () => {
+  const env = 'shop';
+  await prepare('0.7.0', env);
+  await cli('deploy', env, '--env', env);
+  assert.deepEqual((await rpc('Functions/Invoke', { env, name: 'checkout' })).result, { error: 'wechatOnly' });
+  const { preset, settings } = await rpc('Policies/GetPolicy', { env });
+  const policy = Object.fromEntries(settings.map(({ name, value }) => [name, value]));
+  assert.deepEqual([preset, policy.access_without_rules, policy['callers.paid']], ['production', 'false', '@wechat']);
+  const { functions } = await rpc('Functions/List', { env });
+  const configs = Object.fromEntries(functions.map(({ name, version }) => [name, version.config]));
+  assert.deepEqual([configs.paid.repeatable, configs.notify.changes[0].kinds], [true, ['enter']]);
+  const { rules } = JSON.parse(fs.readFileSync(`${env}/yunbase.json`, 'utf8')).collections.orders;
+  assert.deepEqual((await execute({ getAccess: { collection: 'orders' } }, env)).described.documents[0].access, { mode: 'CUSTOM', rule: rules });
+});
 
 test('the project of 0.6.0 deploys unchanged', async () => {
   await prepare('0.6.0', 'newer');

@@ -20,11 +20,12 @@ const checks040 = require('./release-0.4.0/checks');
 const { assertRecoveredFiles, recover } = require('./release-0.4.0/recovery');
 const checks050 = require('./release-0.5.0/checks');
 const checks060 = require('./release-0.6.0/checks');
+const checks070 = require('./release-0.7.0/checks');
 const { HTTP_ADDRESS } = require('./server');
 
 const { COPY_ENV, DELETED_ENV, ENV, FUTURE_ENV, KEY, PURGED_ENV, STAGES } = content;
 /** The checks of what each release adds to the contents of 0.2.0. */
-const RELEASES = { '0.2.0': {}, '0.3.0': checks030, '0.4.0': checks040, '0.5.0': checks050, '0.6.0': checks060 };
+const RELEASES = { '0.2.0': {}, '0.3.0': checks030, '0.4.0': checks040, '0.5.0': checks050, '0.6.0': checks060, '0.7.0': checks070 };
 /** The generated values of the release that is unpacked. */
 let expected;
 /** The lists of callers that its environments have after the conversion. */
@@ -179,6 +180,8 @@ for (const [release, added] of Object.entries(RELEASES)) {
       }
       await assertConverted(DELETED_ENV, 'open');
     });
+
+    testEach({ ...added.undeleted });
 
     slowTest('the schedule stores new changes in its repository', async () => {
       await insert(ENV, 'added', { _id: 'today' });

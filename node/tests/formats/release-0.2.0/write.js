@@ -38,9 +38,16 @@ const putFile = (env, name, text) => rpc('Storage/Put', { env, file: { path: nam
 const deploy = (name, text, config, env = ENV) =>
   rpc('Functions/DeploySource', { env, name, force: true, config: { timeoutS: 30, ...config }, files: [{ path: 'index.js', text }] });
 
+/** Returns the group of the environment. It gets the preset `open`, which was the default before 0.7.0. @param {string} name */
+async function createEnvironment(name) {
+  const { group } = await rpc('Cluster/CreateEnvironment', { name });
+  await rpc('Policies/UpdatePolicy', { env: name, preset: 'open' });
+  return group;
+}
+
 async function writeEnvironments() {
   for (const name of [FUTURE_ENV, DELETED_ENV, PURGED_ENV]) {
-    await rpc('Cluster/CreateEnvironment', { name });
+    await createEnvironment(name);
     await createCollection(name, 'things');
     await putFile(name, 'name.txt', name);
   }
@@ -143,29 +150,37 @@ async function writeHistory(revokedKey) {
  * @typedef {object} Additions
  * @property {() => Record<string, string>} [configure] Writes the files that the node needs, and returns the variables of every start.
  * @property {Record<string, string>} [variables] For the node, while its clock is in the future.
- * @property {() => Promise<object | void>} [expiring] Runs while the node's clock is in the future.
+ * @property {() => Promise<void>} [first] Runs when FUTURE_ENV and DELETED_ENV exist, before the clock is in the future.
+ * @property {(crash: () => Promise<void>) => Promise<object | void>} [expiring] Runs while the node's clock is in the future. `crash` kills the
+ *   node and starts it again.
  * @property {() => Promise<object | void>} [lasting] Runs before the first backup of ENV.
  * @property {() => Promise<object | void>} [last] Runs when the schedule has stored all stages.
  */
 
 /** @param {string} destination @param {Additions} additions */
-async function write(destination, { configure, variables, expiring, lasting, last } = {}) {
+async function write(destination, { configure, variables, first, expiring, lasting, last } = {}) {
   const expected = path.join(destination, 'expected.json');
   assert.ok(!fs.existsSync(expected), `${expected} already exists`);
   enterScratch();
   const configuration = configure?.();
   let server = await bootstrap(KEY, configuration);
   await writeEnvironments();
+  await first?.();
   await server.stop();
 
-  server = await start({ ...configuration, ...futureClock(), ...variables });
-  const added = { ...await expiring?.() };
+  const startInFuture = () => start({ ...configuration, ...futureClock(), ...variables });
+  const crash = async () => {
+    await server.kill();
+    server = await startInFuture();
+  };
+  server = await startInFuture();
+  const added = { ...await expiring?.(crash) };
   const sessions = await writeExpiringRecords();
   await server.stop();
 
   server = await start(configuration);
   // The clock of group 1 stays in the future.
-  assert.equal((await rpc('Cluster/CreateEnvironment', { name: ENV })).group, 2);
+  assert.equal(await createEnvironment(ENV), 2);
   const accounts = await writeAccounts();
   await writeSettings();
   await writeData();

@@ -60,7 +60,7 @@ async function writeExpiringRecords() {
   return { merchantKey, exportJob };
 }
 
-/** WeChat's signatures include the time, so the stand-in needs the node's clock. @param {() => Promise<object>} work */
+/** WeChat's signatures include the time, so the stand-in needs the node's clock. @param {() => Promise<object | void>} work */
 async function inFuture(work) {
   const { now } = Date;
   const offset = Date.parse(`${FUTURE}Z`) - now();

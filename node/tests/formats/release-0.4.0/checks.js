@@ -101,13 +101,14 @@ const payments = {
 
 /** The cluster and its backups have these. @type {Checks} */
 const settings = {
-  'the policies have their settings, and one function does not share its worker': async () => {
+  'the policies have their settings, and one function does not share its worker': async ({ addedFunctions = [] }) => {
     for (const [env, values] of Object.entries(content.POLICIES)) {
       const policy = Object.fromEntries(columns((await rpc('Policies/GetPolicy', { env })).settings, 'name', 'value'));
       assert.deepEqual(policy, { ...policy, ...values });
     }
     const { functions } = await rpc('Workers/ListSharing', { env: FUTURE_ENV });
-    assert.deepEqual(columns(functions, 'name', 'shared'), [['cashier', true], ['dice', true], ['goods', false], ['receiver', true]]);
+    const sharing = ['cashier', 'dice', 'receiver', ...addedFunctions].map((name) => [name, true]);
+    assert.deepEqual(columns(functions, 'name', 'shared'), [['goods', false], ...sharing].sort());
   },
 
   'the form has its labels, the schedule its transfer settings, and the cluster its audit log': async () => {

@@ -19,8 +19,9 @@ const causeIndex = (field) => until(async () => {
   return (await automaticIndexes()).some(({ name, state }) => name === `auto_${field}_1` && state === 'ready');
 }, { failOnError: true });
 
-async function writeStock() {
-  await cli('policy', 'set', ...Object.entries(SWITCHES).map((setting) => setting.join('=')), '--env', FUTURE_ENV);
+/** @param {Record<string, string>} switches */
+async function writeStock(switches) {
+  await cli('policy', 'set', ...Object.entries(switches).map((setting) => setting.join('=')), '--env', FUTURE_ENV);
   await createCollection(FUTURE_ENV, 'stock', STOCK.slice(0, 1000));
   await onStock('insert', { documents: STOCK.slice(1000) });
   for (const field of ['shelf', 'maker']) await causeIndex(field);
@@ -29,12 +30,12 @@ async function writeStock() {
   await onStock('insert', { documents: [PATCHED] });
 }
 
-/** @param {string} destination */
-function additions(destination) {
+/** @param {string} destination @param {Record<string, string>} switches */
+function additions(destination, switches = SWITCHES) {
   const earlier = previous.additions(destination);
   const lasting = async () => {
     const values = await earlier.lasting();
-    await writeStock();
+    await writeStock(switches);
     return values;
   };
   return { ...earlier, lasting };

@@ -9,10 +9,8 @@ const path = require('node:path');
 const { FUTURE_ENV } = require('../release-0.2.0/content');
 const { cli, execute, rpc } = require('../release-0.2.0/operator');
 const { createCollection, deploy, file, write } = require('../release-0.2.0/write');
-const { additions } = require('../release-0.5.0/write');
+const previous = require('../release-0.5.0/write');
 const { DECLARATIONS, MISTAKE, PRICES, VERSIONS } = require('./content');
-
-const previous = additions(__dirname);
 
 async function writeHistory() {
   const collection = 'prices';
@@ -33,12 +31,18 @@ async function writeVersions() {
   }
 }
 
-const expiring = async () => ({ ...await previous.expiring(), ...await writeHistory() });
-
-async function lasting() {
-  await writeVersions();
-  await cli('policy', 'set', ...Object.entries(DECLARATIONS).map((setting) => setting.join('=')), '--env', FUTURE_ENV);
-  return previous.lasting();
+/** @param {string} destination @param {Record<string, string>} [switches] */
+function additions(destination, switches) {
+  const earlier = previous.additions(destination, switches);
+  const expiring = async () => ({ ...await earlier.expiring(), ...await writeHistory() });
+  const lasting = async () => {
+    await writeVersions();
+    await cli('policy', 'set', ...Object.entries(DECLARATIONS).map((setting) => setting.join('=')), '--env', FUTURE_ENV);
+    return earlier.lasting();
+  };
+  return { ...earlier, expiring, lasting };
 }
 
-write(__dirname, { ...previous, expiring, lasting });
+if (require.main === module) write(__dirname, additions(__dirname));
+
+module.exports = { additions };
