@@ -49,7 +49,7 @@ impl GroupLog for GroupRuntime {
     }
 
     fn changes(&self, after: Position, count_max: usize, bytes_max: usize) -> Result<Changes, ChangesError> {
-        let mut found = self.database().changes_for_triggers(None, after, count_max, bytes_max)?;
+        let mut found = self.database().changes(after, count_max, bytes_max)?;
         if mutant::has("skip-change") {
             // Chosen by log position, so that a second read misses the same changes.
             found.changes.retain(|(at, _)| !at.log_index.is_multiple_of(8));

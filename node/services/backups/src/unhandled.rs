@@ -74,7 +74,8 @@ impl LocalCluster {
             };
             after = if read.has_more { read.next } else { start };
             for (at, change) in read.changes {
-                let is_wanted = change.env == env && at <= start && is_open(&change.collection, at);
+                let is_wanted =
+                    change.runs_triggers && change.env == env && at <= start && is_open(&change.collection, at);
                 let Some(id) = change.id().filter(|_| is_wanted && !change.kind.is_of_collection()) else {
                     continue;
                 };

@@ -47,6 +47,12 @@ impl Stage {
         self.bed.documents.clone()
     }
 
+    /// Whether an upload has begun and not ended.
+    pub async fn has_open_upload(&self) -> bool {
+        let reports = self.door.files.blobs().reports(&self.documents().map(), false).await;
+        reports.values().flatten().any(|report| report.upload_age_ms > 0)
+    }
+
     /// Collects garbage before and after the grace period, and returns how many chunks were deleted.
     pub async fn collect_garbage(&self) -> u64 {
         let before = self.bed.collect().await;

@@ -229,6 +229,17 @@ async fn only_chunks_of_dropped_versions_are_collected() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_dry_run_ends_its_upload_unless_it_has_no_content() {
+    let fixture = Fixture::new().await;
+    let request = DeploySiteRequest { dry_run: true, ..fixture.request(&[("index.html", "page")]).await };
+    let paths = vec![SiteFile { path: "index.html".to_owned(), pieces: Bytes::new() }];
+    for (request, is_open) in [(DeploySiteRequest { files: paths, ..request.clone() }, true), (request, false)] {
+        fixture.sites.deploy(&scope(), request, "test").await.unwrap();
+        assert_eq!(fixture.stage.has_open_upload().await, is_open);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn concurrent_deploys_each_get_a_version() {
     let fixture = Fixture::new().await;
     let mut deploys = Vec::new();

@@ -257,7 +257,7 @@ pub(crate) fn explain(restore: &Restore) {
     }
     if plan.collections.iter().any(|one| is_system(&one.name)) {
         let action = if plan.creates_environment { "create" } else { "replace" };
-        eprintln!("  {action:<7} users, files, functions with their variables and secrets, the site and the policy");
+        eprintln!("  {action:<7} users, files, functions with their variables, the site and the policy");
     }
     described.notes.iter().for_each(warn);
 }

@@ -71,7 +71,7 @@ pub(crate) fn flood(shop: &Shop) {
 pub(crate) fn followed(shop: &Shop, mut after: Position) -> (Vec<(Position, i32)>, usize) {
     let (database, mut seen, mut gaps) = (&shop.fixture.database, Vec::new(), 0);
     loop {
-        let page = match database.changes_for_triggers(Some(ENV), after, 7, usize::MAX) {
+        let page = match database.changes_of(ENV, after, 7, usize::MAX) {
             Err(ChangesError::TooOld { oldest }) => database.backlog((ENV, COLLECTION), (after, oldest), 7, usize::MAX),
             page => page,
         };
@@ -82,7 +82,7 @@ pub(crate) fn followed(shop: &Shop, mut after: Position) -> (Vec<(Position, i32)
             }
             page => page.unwrap(),
         };
-        let own = page.changes.iter().filter(|(_, change)| change.collection == COLLECTION);
+        let own = page.changes.iter().filter(|(_, change)| change.collection == COLLECTION && change.runs_triggers);
         seen.extend(own.filter_map(|(position, change)| Some((*position, change.id()?.as_i32()?))));
         if !page.has_more {
             return (seen, gaps);

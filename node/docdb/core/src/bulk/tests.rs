@@ -155,7 +155,10 @@ fn a_rehearsal_counts_the_runs_of_triggers() {
 #[test]
 fn triggers_do_not_see_a_write_without_them() {
     let shop = Fixture::with(&[doc! { "_id": 1, "price": 2 }, doc! { "_id": 2, "price": 2 }]);
-    let seen = || shop.database.changes_for_triggers(None, Position::default(), 100, 1 << 20).unwrap().changes.len();
+    let seen = || {
+        let all = shop.database.changes(Position::default(), 100, 1 << 20).unwrap().changes;
+        all.iter().filter(|(_, change)| change.runs_triggers).count()
+    };
     let before = seen();
     let insert = Op::Insert { collection: COLLECTION.into(), documents: vec![raw(&doc! { "_id": 3, "price": 2 })] };
     for op in [insert, to_cents(), update(&doc! { "_id": 1 }, &doc! { "$inc": { "price": 1 } })] {

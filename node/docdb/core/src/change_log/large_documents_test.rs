@@ -145,7 +145,7 @@ fn every_reader_gets_the_images_of_whole_records() {
         let target = group(bases::LEVEL, retention);
         relocate(&replica.fixture, &target.fixture, 1);
         for database in [database, &target.fixture.database] {
-            let of_trigger = |after| match database.changes_for_triggers(Some(ENV), after, 7, usize::MAX) {
+            let of_trigger = |after| match database.changes_of(ENV, after, 7, usize::MAX) {
                 Err(ChangesError::TooOld { oldest }) => {
                     database.backlog((ENV, COLLECTION), (after, oldest), 7, usize::MAX)
                 }

@@ -469,12 +469,8 @@ fn triggers_are_counted_and_can_be_skipped() {
     shop.write(2, remove(&doc! { "_id": 0 })).unwrap();
     let all = database.changes(before, 99, usize::MAX).unwrap();
     assert_eq!(all.changes.len(), 4);
-    for env in [None, Some(ENV)] {
-        let seen = database.changes_for_triggers(env, before, 99, usize::MAX);
-        let seen = seen.unwrap();
-        let kinds: Vec<_> = seen.changes.iter().map(|(_, it)| it.kind).collect();
-        assert_eq!((kinds, seen.next), (vec![ChangeKind::Remove], all.next));
-    }
+    let kinds: Vec<_> = all.changes.iter().filter(|(_, it)| it.runs_triggers).map(|(_, it)| it.kind).collect();
+    assert_eq!(kinds, [ChangeKind::Remove]);
 }
 
 #[test]

@@ -25,27 +25,6 @@ impl Database {
         self.read_log(|snapshot| read(snapshot, env, after, count_max, bytes_max))
     }
 
-    /// [`Self::changes_of`] for `env`, or else [`Self::changes`], without the changes of undos that skip triggers.
-    pub fn changes_for_triggers(
-        &self,
-        env: Option<&str>,
-        after: Position,
-        count_max: usize,
-        bytes_max: usize,
-    ) -> Result<Changes, ChangesError> {
-        self.read_log(|snapshot| {
-            let mut page = match env {
-                Some(env) => read(snapshot, env, after, count_max, bytes_max)?,
-                None => {
-                    let trimmed_to = Counters::load(snapshot.view)?.trimmed_to;
-                    change_log::read(snapshot.view, after, trimmed_to, count_max, bytes_max)?
-                }
-            };
-            page.changes.retain(|(_, change)| change.runs_triggers);
-            Ok(page)
-        })
-    }
-
     pub(crate) fn read_log(
         &self,
         read: impl FnOnce(&Snapshot<'_>) -> Result<Changes, ChangesError>,

@@ -216,8 +216,7 @@ fn an_undo_works_after_a_move_and_its_skipped_triggers_stay_skipped() {
     relocate(&first.fixture, &second.fixture, 1);
     let database = &second.fixture.database;
     let all = database.changes_of(ENV, before, 9, usize::MAX).unwrap();
-    let seen = database.changes_for_triggers(Some(ENV), before, 9, usize::MAX);
-    assert_eq!((all.changes.len(), seen.unwrap().changes.len()), (3, 0));
+    assert_eq!(all.changes.iter().map(|(_, it)| it.runs_triggers).collect::<Vec<_>>(), [false; 3]);
     second.undo(&undo_of(1)).unwrap();
     assert_eq!(second.documents(), documents(3));
     assert_eq!(entries(&first.fixture, Family::Index), []);

@@ -85,10 +85,8 @@ impl SharedLog {
             }
         }
         let (env, as_of) = (env.to_owned(), *self.log.news().borrow());
-        self.load(after, as_of, move |log| {
-            log.database().changes_for_triggers(Some(&env), after, CHANGES_READ_MAX, CHANGES_READ_BYTES)
-        })
-        .await
+        self.load(after, as_of, move |log| log.database().changes_of(&env, after, CHANGES_READ_MAX, CHANGES_READ_BYTES))
+            .await
     }
 
     async fn load(

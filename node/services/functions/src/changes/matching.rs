@@ -73,7 +73,7 @@ impl Matcher {
 
     /// Whether the trigger runs for `change`.
     pub(super) fn wants(&self, change: &Change) -> bool {
-        if !self.is_in_collection(change) {
+        if !change.runs_triggers || !self.is_in_collection(change) {
             return false;
         }
         let kinds: &[TriggerKind] = match self.collection == ERASURES {

@@ -317,6 +317,24 @@ async fn changes_that_no_trigger_has_made_are_not_limited_and_share_their_writes
     assert!(bed.last_change().log_index - written < 20);
 }
 
+/// A restore would list the write as unhandled for as long as the stored position is before it.
+#[tokio::test(start_paused = true)]
+async fn a_write_without_triggers_runs_nothing_and_the_stored_position_soon_passes_it() {
+    let bed = bed().await;
+    let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::ZERO));
+    deploy(&bed, &trigger(&KINDS, "", 2)).await;
+    let node = node(&bed, &functions);
+    node.lead(true);
+    sleep(Duration::from_secs(5)).await;
+    let insert = Op::Insert { collection: "c".to_owned(), documents: vec![raw(&doc! { "_id": "a", "n": 1 })] };
+    write(&bed, Op::WithoutTriggers(Box::new(insert))).await;
+    let written = bed.documents.database().last_change().unwrap();
+    sleep(Duration::from_secs(5)).await;
+    let position = bed.documents(ENV, CHANGES)[0].get_str("position").unwrap().to_owned();
+    assert!(place::parse(&position) >= Some(written), "{position}");
+    assert_eq!(summaries(&functions), [""; 0]);
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_quiet_trigger_hardly_writes() {
     let bed = bed().await;

@@ -87,6 +87,10 @@ impl Sites {
             warnings,
         };
         if dry_run {
+            // An open upload would keep a growing cluster in repair for minutes. A dry run without content precedes its upload.
+            if index.bytes() > 0 {
+                self.blobs.end(upload);
+            }
             return Ok(deployed);
         }
 

@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-XQoq_41f.js";
