@@ -89,7 +89,7 @@ function readPage(file) {
 
 /**
  * Returns the code blocks of a page, or of one section with its subsections.
- * @param {string} place As in a link from `docs/README.md`, such as `guides/files.md#from-a-page`.
+ * @param {string} place As in a link from `docs/README.md`, such as `guides/files.md#uploading-images-and-other-files`.
  * @returns {Example[]}
  */
 function examplesOf(place) {

@@ -248,7 +248,18 @@ mod tests {
             let (error, refund) = (first("-502003"), first("退款").page);
             assert_eq!((error.page.name, error.anchor.contains("502003")), ("reference/errors", true));
             assert_eq!((refund.name, refund.language), ("guides/payments", Chinese));
-            assert_eq!(first("breakpoint").page.name, "guides/debugging");
+            for (query, page) in [
+                ("breakpoint", "guides/debugging"),
+                ("upload image", "guides/files"),
+                ("上传图片", "guides/files"),
+                ("environment variables", "guides/functions"),
+                ("cron", "guides/functions"),
+                ("forgot admin password", "guides/auth-and-rules"),
+                ("忘记密码", "guides/auth-and-rules"),
+                ("数据库权限", "guides/auth-and-rules"),
+            ] {
+                assert_eq!(first(query).page.name, page, "{query}");
+            }
         }
     }
 }

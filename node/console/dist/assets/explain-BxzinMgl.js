@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-C3aa9_6K.js";
