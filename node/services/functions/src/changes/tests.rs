@@ -10,6 +10,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 use yunbase_base::functions::limits::{CHANGES_BURST, CHANGES_PER_SECOND};
+use yunbase_base::leadership::GroupLog as _;
 use yunbase_base::testing::ENV;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::op::UpdateOp;
@@ -328,7 +329,7 @@ async fn a_write_without_triggers_runs_nothing_and_the_stored_position_soon_pass
     sleep(Duration::from_secs(5)).await;
     let insert = Op::Insert { collection: "c".to_owned(), documents: vec![raw(&doc! { "_id": "a", "n": 1 })] };
     write(&bed, Op::WithoutTriggers(Box::new(insert))).await;
-    let written = bed.documents.database().last_change().unwrap();
+    let written = bed.database().last_change().unwrap();
     sleep(Duration::from_secs(5)).await;
     let position = bed.documents(ENV, CHANGES)[0].get_str("position").unwrap().to_owned();
     assert!(place::parse(&position) >= Some(written), "{position}");
