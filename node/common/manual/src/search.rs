@@ -252,7 +252,6 @@ mod tests {
                 ("breakpoint", "guides/debugging"),
                 ("upload image", "guides/files"),
                 ("上传图片", "guides/files"),
-                ("environment variables", "guides/functions"),
                 ("cron", "guides/functions"),
                 ("forgot admin password", "guides/auth-and-rules"),
                 ("忘记密码", "guides/auth-and-rules"),

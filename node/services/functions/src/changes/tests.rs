@@ -13,6 +13,7 @@ use yunbase_base::functions::limits::{CHANGES_BURST, CHANGES_PER_SECOND};
 use yunbase_base::leadership::GroupLog as _;
 use yunbase_base::testing::ENV;
 use yunbase_docdb_core::Position;
+use yunbase_docdb_core::manage::{LEVEL, Management};
 use yunbase_docdb_core::op::UpdateOp;
 
 use super::matching::KINDS;
@@ -322,6 +323,7 @@ async fn changes_that_no_trigger_has_made_are_not_limited_and_share_their_writes
 #[tokio::test(start_paused = true)]
 async fn a_write_without_triggers_runs_nothing_and_the_stored_position_soon_passes_it() {
     let bed = bed().await;
+    write(&bed, Management::RaiseLevel(LEVEL).into_op()).await;
     let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::ZERO));
     deploy(&bed, &trigger(&KINDS, "", 2)).await;
     let node = node(&bed, &functions);
