@@ -131,7 +131,7 @@ guide('deploying', 'the commands publish the project file and a function', async
 guide('files', 'a page uploads a file and gets its URL', async (reader, blocks) => {
   reader.write({ 'picture.png': 'a picture' });
   const scope = { wx: reader.open('ann').wx, filePath: path.join(reader.folder, 'picture.png') };
-  const [{ tempFileURL }] = await evaluate(blocks('from-a-page')[0], scope, 'fileList');
+  const [{ tempFileURL }] = await evaluate(blocks('uploading-images-and-other-files')[0], scope, 'fileList');
   assert.equal(await (await fetch(tempFileURL)).text(), 'a picture');
 });
 
