@@ -7,7 +7,7 @@ const { writeFunction, writeProject } = require('../busy-day/project');
 
 const CANCEL_AFTER_MS = 30_000;
 
-/** Each is idempotent, because a call runs again if its node fails. */
+/** Each is idempotent and declared `repeatable`, so that a call runs again if its node fails. */
 const BODIES = {
   order: `const { number, item, count, amount } = event;
   await db.runTransaction(async (transaction) => {
@@ -62,7 +62,7 @@ if (require.main === module) {
   for (const [name, body] of Object.entries(BODIES)) {
     writeFunction(folder, name, body);
     const triggers = name === 'cancel' ? [{ name, type: 'timer', config: '*/5 * * * * * *' }] : [];
-    fs.writeFileSync(`${folder}/${name}/config.json`, JSON.stringify({ timeout: 20, triggers }));
+    fs.writeFileSync(`${folder}/${name}/config.json`, JSON.stringify({ timeout: 20, repeatable: true, triggers }));
   }
   cachePackages(folder);
 }
