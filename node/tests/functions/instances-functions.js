@@ -129,6 +129,15 @@ const promising = define('const { Late } = require("promises");', 'await meet(ev
   files: { 'node_modules/promises/index.js': PROMISES },
 });
 
+/** Has a package with these conditions in its `exports`. @param {Record<string, string>} conditions */
+const offering = (conditions) => define('const answer = require("offering");', 'return answer;', {
+  files: {
+    'node_modules/offering/package.json': JSON.stringify({ exports: conditions }),
+    'node_modules/offering/index.js': 'module.exports = 42;',
+    'node_modules/offering/sync.mjs': 'import answer from "./index.js"; export { answer as "module.exports" };',
+  },
+});
+
 /** Has a package that loads `child_process`, and uses it on request. @param {string} name */
 const spawning = (name) => define(`const run = require('${name}');`, 'await meet(event); return event.run ? Number(run("echo 42")) : 42;', {
   files: { [`node_modules/${name}/index.js`]: 'module.exports = require("child_process").execSync;' },
@@ -159,6 +168,8 @@ const FUNCTIONS = {
   'es-in-package': keepingUser('const { loaded } = require("old");', 'const { state } = await loaded;', 'exports.loaded=(()=>{return import("modern")})();'),
   'es-evaluated': keepingUser('const { loaded } = require("old");', 'const { state } = await loaded;', 'exports.loaded = eval(\'import("modern")\');'),
   'es-late': keepingUser('', 'await meet(event); const { state } = require("modern");'),
+  'es-or-commonjs': offering({ 'module-sync': './sync.mjs', default: './index.js' }),
+  'es-sync-only': offering({ 'module-sync': './sync.mjs' }),
   'es-mentioned': define('require("old");', 'return 42;', {
     files: { 'node_modules/old/index.js': '/** @type {import("modern")} */ module.exports = { import(name) { return `import(${name})`; } };' },
   }),

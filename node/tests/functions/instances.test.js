@@ -128,6 +128,11 @@ test('an ES module gives a function its own processes, also one in a package', a
   assert.deepEqual([(await call('es-mentioned')).value, await sharing('es-mentioned')], [42, true]);
 });
 
+test('a package that offers both an ES module and CommonJS to require lets its function share', async () => {
+  assert.deepEqual([(await call('es-or-commonjs')).value, await sharing('es-or-commonjs')], [42, true]);
+  await assertAlone('es-sync-only', 42, /sync\.mjs is not a CommonJS module/);
+});
+
 test('an ES module that is required during overlapping calls serves only one of them', async () => {
   const pair = users.slice(0, 2);
   const answer = ({ openid, token }) => call('es-late', { tag: 'es-late', count: pair.length }, token).then(({ value }) => value === openid, (error) => /cannot use it together/.test(error.message) && 'refused');

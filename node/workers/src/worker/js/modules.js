@@ -46,6 +46,11 @@ const { locate } = load('./load');
  */
 
 const PARAMETERS = ['exports', 'require', 'module', '__filename', '__dirname'];
+/**
+ * Without `module-sync`, by which a package offers an ES module to `require`. Its CommonJS build lets the function share a worker.
+ * Most functions have such a package, through `get-intrinsic`.
+ */
+const COMMONJS_EXPORTS = { conditions: new Set(['node', 'node-addons', 'require']) };
 /** Common packages that always load `child_process` but rarely use it. `urllib` and `tenpay` bring `address`. */
 const RARELY_SPAWNING = /[\\/]node_modules[\\/](address|nodemailer)[\\/](?!(.*[\\/])?node_modules[\\/])/;
 
@@ -120,11 +125,21 @@ function reserveEsModules(instance, { file, problem }) {
     + 'its own processes; call it again, and require that file at the top of the module');
 }
 
+/** @param {string} request @param {any} parent @returns {string} */
+function fileOf(request, parent) {
+  try {
+    return Module._resolveFilename(request, parent, false, COMMONJS_EXPORTS);
+  } catch (error) {
+    if (/** @type {NodeJS.ErrnoException} */ (error).code !== 'ERR_PACKAGE_PATH_NOT_EXPORTED') throw error;
+    return Module._resolveFilename(request, parent, false);
+  }
+}
+
 /** @param {Instance} instance @param {Unit} unit @param {string} request @returns {string} */
 function search({ version }, unit, request) {
   unit.parent ??= Object.assign(new Module(unit.file), { filename: unit.file, paths: Module._nodeModulePaths(path.dirname(unit.file)) });
   try {
-    return sdkCopies.choose(request, Module._resolveFilename(paths.inPackage(version, request), unit.parent, false));
+    return sdkCopies.choose(request, fileOf(paths.inPackage(version, request), unit.parent));
   } catch (error) {
     // As in `root.js`, the function's own folder is searched last.
     const isBare = !/^[./]/.test(request) && /** @type {NodeJS.ErrnoException} */ (error).code === 'MODULE_NOT_FOUND';
