@@ -88,7 +88,8 @@ pub(super) fn run_for_development(matches: &ArgMatches) -> Exit {
 }
 
 /// Runs the node, and ends the process with it. Returns only when it does not get that far.
-pub(crate) fn run(matches: &ArgMatches) -> Exit {
+#[cfg(target_os = "linux")]
+pub(super) fn run(matches: &ArgMatches) -> Exit {
     run_node(matches, false)
 }
 
