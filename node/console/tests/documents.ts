@@ -46,9 +46,7 @@ const collections = [
   collection(HOSTILE, 0, 0, 'ADMINONLY', 0),
 ];
 
-function find({ sort, skip = 0, limit = 1_000, after, filter }: NonNullable<Request['find']>): BsonDocument[] {
-  const id = filter?._id;
-  if (typeof id === 'string') return [todo(Number.parseInt(id, 16))];
+function find({ sort, skip = 0, limit = 1_000, after }: NonNullable<Request['find']>): BsonDocument[] {
   const first = (after ? Number(after) + 1 : 0) + skip;
   const isDown = sort?._id === -1 || JSON.stringify(sort ?? {}).includes('-1');
   const rows = Array.from({ length: Math.min(limit, 1_000) }, (_, at) => (isDown ? MILLION - 1 - first - at : first + at));
@@ -59,6 +57,9 @@ function answer(request: Request): Partial<Response> {
   if (request.listCollections) return { described: { documents: collections } };
   if (request.count) return { counted: { count: MILLION } };
   if (request.find) {
+    const id = request.find.filter?._id as string | { $in?: string[] } | undefined;
+    const named = typeof id === 'string' ? [id] : id?.$in;
+    if (named) return { found: { documents: named.map((one) => todo(Number.parseInt(one, 16))), next: '' } };
     const isEmpty = request.find.collection === HOSTILE;
     const documents = isEmpty ? [] : find(request.find);
     const last = Number.parseInt(String(documents.at(-1)?._id), 16);
