@@ -181,7 +181,7 @@ test('doctor lists the refusals of all nodes until they are fixed, and never off
   ]);
   const [english, chinese] = [doctor('C'), doctor('zh_CN.UTF-8')];
   assert.ok(english.stdout.includes(`fix: create the collection: yunbase db collection create r-likes --env ${env}`), english.stdout);
-  assert.ok(chinese.stdout.includes(`处理：部署云函数：yunbase deploy --only r-new --env ${env}`), chinese.stdout);
+  assert.ok(chinese.stdout.includes(`处理：请检查名称，或部署该云函数：yunbase deploy --only r-new --env ${env}`), chinese.stdout);
   assert.doesNotMatch(english.stdout + JSON.stringify(await trace(forged.requestID)), /invoke\.r-paid=|`this`/);
 
   await cli('db', 'collection', 'create', 'r-likes');

@@ -1,0 +1,1 @@
+export{t as default}from"./HostNotes-zuesW5r8.js";

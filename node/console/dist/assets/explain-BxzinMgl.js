@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-C3aa9_6K.js";
