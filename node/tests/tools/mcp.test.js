@@ -66,8 +66,9 @@ test('with --allow-writes, every tool works', async (t) => {
     }
   }
   await call('read_manual', { page: 'changelog' }, /^# Changelog\n/);
-  await call('read_manual', { page: '../guides/functions.md' }, /^# Functions\n/);
-  await call('read_manual', { page: '../../client/README.md' }, /the manual has no page/, true);
+  await call('read_manual', { page: '../guides/functions.md#secrets' }, /^# Functions\n/);
+  await call('read_manual', { page: '../../client/README.md' }, /^# .*Rust/);
+  await call('read_manual', { page: '../../Cargo.toml' }, /the manual has no page/, true);
   await call('search_manual', { words: '退款' }, /^\[page zh-CN\/payments]/);
   await call('read_manual', { page: 'zh-CN/payments' }, /^# 支付\n/);
   assert.deepEqual([...called].sort(), tools.map((tool) => tool.name).sort());

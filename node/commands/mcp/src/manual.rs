@@ -23,7 +23,11 @@ pub(crate) fn short_name(page: &Page) -> &'static str {
 
 /// Finds a page by its short name, or by a link to it from another page.
 pub(crate) fn page(name: &str) -> Result<&'static str, String> {
-    let path = name.trim_start_matches("../").trim_end_matches(".md");
+    let link = name.split_once('#').map_or(name, |(file, _)| file).trim_start_matches("../");
+    if let Some(page) = PAGES.iter().find(|page| page.source == link) {
+        return Ok(page.text);
+    }
+    let path = link.trim_end_matches(".md");
     let language = if path.starts_with(CHINESE) { Language::Chinese } else { Language::English };
     let path = path.trim_start_matches(CHINESE);
     let found = pages().find(|page| page.name.eq_ignore_ascii_case(path) || short_name(page) == path);

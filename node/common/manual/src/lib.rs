@@ -26,6 +26,10 @@ impl Language {
         self.pick("en", "zh-CN")
     }
 
+    fn other(self) -> Self {
+        self.pick(Self::Chinese, Self::English)
+    }
+
     fn pick<T>(self, english: T, chinese: T) -> T {
         match self {
             Self::English => english,
@@ -42,7 +46,7 @@ pub struct Page {
     /// The language of `text`.
     pub language: Language,
     /// The path in the repository, against which the page's links are resolved.
-    source: &'static str,
+    pub source: &'static str,
     /// The Markdown.
     pub text: &'static str,
 }

@@ -86,11 +86,17 @@ pub(crate) fn linked_pages(page: &Page) -> impl Iterator<Item = &'static Page> {
 /// The HTML of `page`, with the links for a reader of `language`.
 pub(crate) fn to_html(page: &Page, language: Language) -> String {
     let mut anchors = sections(page.text).into_iter().map(|section| section.anchor);
+    // A translation has the same sections, so the language switch can open the current one.
+    let translation = Page::find(page.name, language.other()).unwrap_or(page);
+    let mut translated = sections(translation.text).into_iter().map(|section| section.anchor);
     let address = |target: &str| links::rewrite(page, language, target);
     let mut missing_file = None;
     let events = events(page.text).into_iter().map(|(mut event, _)| {
         match &mut event {
-            Event::Start(Tag::Heading { id, .. }) => *id = anchors.next().map(Into::into),
+            Event::Start(Tag::Heading { id, attrs, .. }) => {
+                *id = anchors.next().map(Into::into);
+                attrs.push(("data-translated".into(), translated.next().map(Into::into)));
+            }
             Event::Start(Tag::Link { dest_url, .. }) => match address(dest_url) {
                 Ok(address) => *dest_url = address.into(),
                 Err(path) => {
@@ -146,7 +152,7 @@ mod tests {
     #[test]
     fn only_the_line_of_links_below_the_title_is_left_out() {
         let html = html_of("# A\n\n[Documentation](../README.md) · [中文](../zh-CN/README.md)\n\nText.\n");
-        assert_eq!(html, "<h1 id=\"a\">A</h1>\n<p>Text.</p>\n");
+        assert_eq!(html, "<h1 id=\"a\" data-translated=\"a\">A</h1>\n<p>Text.</p>\n");
         assert!(html_of("# A\n\n[Files](files.md) are stored.\n").contains("are stored"));
     }
 

@@ -108,7 +108,7 @@ fn results(language: Language, query: &str) -> Html {
 
 /// The whole document around `content`. `name` is the page that the language switch opens.
 fn frame(language: Language, name: &str, title: &str, query: &str, content: &Html) -> String {
-    let (manual, other) = language.pick(("yunbase manual", Chinese), ("yunbase 手册", English));
+    let (manual, other) = (language.pick("yunbase manual", "yunbase 手册"), language.other());
     let (pages, find) = language.pick(("Pages", "Search"), ("目录", "搜索"));
     let mut translated = address(other, name);
     if !query.is_empty() {
@@ -132,7 +132,7 @@ fn frame(language: Language, name: &str, title: &str, query: &str, content: &Htm
                 header {
                     a .brand href=(address(language, "")) { (manual) }
                     a .to-pages href="#_pages" { (pages) }
-                    a href=(translated) lang=(other.tag()) { (other.pick("English", "中文")) }
+                    a .switch href=(translated) lang=(other.tag()) { (other.pick("English", "中文")) }
                     a href="/console/" { (language.pick("Console", "控制台")) }
                     form role="search" action=(address(language, SEARCH)) {
                         input type="search" name="q" value=(query) maxlength=(QUERY_CHARS_MAX) aria-label=(find) required;

@@ -47,10 +47,17 @@ fn every_link_and_picture_of_every_page_exists() {
 #[test]
 fn a_page_without_a_translation_appears_in_english() {
     let html = render(Chinese, "internals/architecture", "").unwrap();
-    assert!(html.contains("<html lang=\"zh-CN\">") && html.contains("<article lang=\"en\"><h1 id=\"architecture\">"));
+    assert!(html.contains("<html lang=\"zh-CN\">") && html.contains("<article lang=\"en\"><h1 id=\"architecture\""));
     assert!(values(&html, "href").contains(&"/console/manual/zh-CN/guides/payments"));
     assert!(render(Chinese, "guides/payments", "").unwrap().contains("<article lang=\"zh-CN\">"));
     assert!(render(English, "guides/nothing", "").is_err());
+}
+
+#[test]
+fn a_heading_names_its_section_in_the_other_language() {
+    let [english, chinese] = [English, Chinese].map(|language| render(language, "guides/payments", "").unwrap());
+    assert!(english.contains("<h2 id=\"refunds\" data-translated=\"退款\">"));
+    assert!(chinese.contains("<h2 id=\"退款\" data-translated=\"refunds\">"));
 }
 
 #[test]
