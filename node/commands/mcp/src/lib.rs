@@ -99,7 +99,7 @@ impl Server {
         let invocation = tool.invocation(request.arguments.unwrap_or_default())?;
         match (name, &invocation.positions[..]) {
             ("search_manual", [words]) => Ok(manual::search(words)),
-            ("read_manual", [page]) => manual::page(page).map(str::to_owned),
+            ("read_manual", [page]) => manual::page(page),
             _ => self.run(invocation).await.unwrap_or_else(|error| Err(format!("cannot run yunbase: {error}"))),
         }
     }

@@ -6,13 +6,13 @@ const SECTIONS_MAX: usize = 5;
 /// Precedes the name of a Chinese page.
 const CHINESE: &str = "zh-CN/";
 
-/// The English pages, without the table of contents.
+/// The English pages.
 pub(crate) fn pages() -> impl Iterator<Item = &'static Page> {
-    PAGES.iter().filter(|page| page.language == Language::English && !page.name.is_empty())
+    PAGES.iter().filter(|page| page.language == Language::English)
 }
 
 fn file_name(page: &Page) -> &'static str {
-    page.name.rsplit('/').next().unwrap_or_default()
+    page.name.rsplit('/').next().filter(|name| !name.is_empty()).unwrap_or("contents")
 }
 
 /// The page's file name without `.md`. A page about the implementation keeps its folder if a guide has the same name.
@@ -21,17 +21,20 @@ pub(crate) fn short_name(page: &Page) -> &'static str {
     if page.is_internal() && is_taken() { page.name } else { file_name(page) }
 }
 
-/// Finds a page by its short name, or by a link to it from another page.
-pub(crate) fn page(name: &str) -> Result<&'static str, String> {
-    let link = name.split_once('#').map_or(name, |(file, _)| file).trim_start_matches("../");
-    if let Some(page) = PAGES.iter().find(|page| page.source == link) {
-        return Ok(page.text);
-    }
-    let path = link.trim_end_matches(".md");
+/// The name by which [`page`] finds this page in its language.
+fn full_name(page: &Page) -> String {
+    let prefix = if page.language == Language::Chinese { CHINESE } else { "" };
+    format!("{prefix}{}", short_name(page))
+}
+
+/// Returns a page whose links name other pages as this function takes them, because a request does not say where a link stood.
+pub(crate) fn page(name: &str) -> Result<String, String> {
+    let path = name.split_once('#').map_or(name, |(path, _)| path).trim_end_matches(".md");
     let language = if path.starts_with(CHINESE) { Language::Chinese } else { Language::English };
     let path = path.trim_start_matches(CHINESE);
     let found = pages().find(|page| page.name.eq_ignore_ascii_case(path) || short_name(page) == path);
-    found.and_then(|page| Page::find(page.name, language)).map(|page| page.text).ok_or_else(|| {
+    let found = found.and_then(|page| Page::find(page.name, language));
+    found.map(|page| page.rename_links(page.text, full_name)).ok_or_else(|| {
         let names: Vec<&str> = pages().map(short_name).collect();
         format!("the manual has no page `{name:.64}`; use one of {}", names.join(", "))
     })
@@ -41,11 +44,24 @@ pub(crate) fn page(name: &str) -> Result<&'static str, String> {
 pub(crate) fn search(words: &str) -> String {
     let hits = yunbase_manual::search(words, Language::English, SECTIONS_MAX);
     let shown = hits.iter().map(|hit| {
-        let prefix = if hit.page.language == Language::Chinese { CHINESE } else { "" };
-        format!("[page {prefix}{}] {}", short_name(hit.page), hit.markdown.trim_matches(['#', ' ', '\n']))
+        let section = hit.page.rename_links(hit.markdown.trim_matches(['#', ' ', '\n']), full_name);
+        format!("[page {}] {section}", full_name(hit.page))
     });
     match hits.is_empty() {
         true => "No section contains these words.".to_owned(),
         false => shown.collect::<Vec<_>>().join("\n\n"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_name_of_every_page_opens_that_page() {
+        for expected in PAGES {
+            let name = full_name(expected);
+            assert_eq!(page(&format!("{name}#section")), Ok(expected.rename_links(expected.text, full_name)), "{name}");
+        }
     }
 }

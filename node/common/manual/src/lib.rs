@@ -46,7 +46,7 @@ pub struct Page {
     /// The language of `text`.
     pub language: Language,
     /// The path in the repository, against which the page's links are resolved.
-    pub source: &'static str,
+    source: &'static str,
     /// The Markdown.
     pub text: &'static str,
 }
@@ -68,6 +68,11 @@ impl Page {
     pub fn title(&self) -> String {
         let first_line = self.text.lines().next().unwrap_or_default();
         markdown::sections(first_line).pop().map(|section| section.heading).unwrap_or_default()
+    }
+
+    /// Replaces the path in each link to another page by that page's `name`. `markdown` is this page or a part of it.
+    pub fn rename_links(&self, markdown: &str, name: impl Fn(&Self) -> String) -> String {
+        markdown::rename_links(self, markdown, name)
     }
 
     /// Whether the page is about the implementation rather than about using yunbase.

@@ -26,7 +26,7 @@ fn resolve(from: &Page, relative: &str) -> String {
     segments.join("/")
 }
 
-fn split_fragment(target: &str) -> (&str, &str) {
+pub(crate) fn split_fragment(target: &str) -> (&str, &str) {
     target.split_at(target.find('#').unwrap_or(target.len()))
 }
 

@@ -83,6 +83,20 @@ pub(crate) fn linked_pages(page: &Page) -> impl Iterator<Item = &'static Page> {
     })
 }
 
+pub(crate) fn rename_links(page: &Page, text: &str, name: impl Fn(&Page) -> String) -> String {
+    let (mut renamed, mut copied) = (String::new(), 0);
+    for (event, range) in Parser::new(text).into_offset_iter() {
+        if let Event::Start(Tag::Link { dest_url, .. }) = event
+            && let Some(linked) = links::linked_page(page, &dest_url)
+            && let Some(label) = text[..range.end].strip_suffix(')').and_then(|link| link.strip_suffix(&*dest_url))
+        {
+            renamed.extend([&label[copied..], &name(linked), links::split_fragment(&dest_url).1]);
+            copied = range.end - 1;
+        }
+    }
+    renamed + &text[copied..]
+}
+
 /// The HTML of `page`, with the links for a reader of `language`.
 pub(crate) fn to_html(page: &Page, language: Language) -> String {
     let mut anchors = sections(page.text).into_iter().map(|section| section.anchor);
@@ -154,6 +168,15 @@ mod tests {
         let html = html_of("# A\n\n[Documentation](../README.md) · [中文](../zh-CN/README.md)\n\nText.\n");
         assert_eq!(html, "<h1 id=\"a\" data-translated=\"a\">A</h1>\n<p>Text.</p>\n");
         assert!(html_of("# A\n\n[Files](files.md) are stored.\n").contains("are stored"));
+    }
+
+    #[test]
+    fn only_links_to_other_pages_are_renamed() {
+        let page = Page::find("internals/architecture", Language::English).unwrap();
+        let others = "[c](#c) [d](../../Cargo.toml) `[e](testing.md)`";
+        let text = format!("[甲](testing.md#fuzzing) [b](../../client/README.md) {others}");
+        let renamed = page.rename_links(&text, |linked| linked.name.to_owned());
+        assert_eq!(renamed, format!("[甲](internals/testing#fuzzing) [b](reference/rust-sdk) {others}"));
     }
 
     #[test]
