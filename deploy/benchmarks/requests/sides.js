@@ -61,6 +61,7 @@ async function openCluster({ program, folder, pids }, openids, orders) {
   await api.execute({ createCollection: { collection: 'payments' } });
   await cli('deploy', `${__dirname}/../shop/functions`);
   await loadYunbase(api, program, orders);
+  await cli('rules', 'set', 'orders', 'private');
   return {
     ports: api.dev.http.map((/** @type {string} */ url) => Number(new URL(url).port)),
     pids: api.pids,
