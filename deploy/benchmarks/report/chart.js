@@ -1,9 +1,9 @@
 // An SVG bar chart of the ratios in the summary.
 'use strict';
 
-const WIDTH = 800;
+const WIDTH = 870;
 const MARGIN = 20;
-const PLOT = { left: 270, right: 770, top: 66 };
+const PLOT = { left: 340, right: 840, top: 66 };
 const ROW_HEIGHT = 22;
 const TICKS_MAX = 8;
 const COLORS = { text: '#1f2328', grid: '#e4e7eb', bar: '#4a8fd9' };
