@@ -68,6 +68,9 @@ test('with --allow-writes, every tool works', async (t) => {
   await call('read_manual', { page: 'changelog' }, /^# Changelog\n/);
   await call('read_manual', { page: 'functions#secrets' }, /^# Functions\n/);
   await call('read_manual', { page: 'contents' }, /]\(rust-sdk\)/);
+  await call('read_manual', { page: 'architecture' }, /]\(internals\/functions\)/);
+  await call('read_manual', { page: 'internals/functions' }, /]\(architecture#subsystems\)/);
+  await call('read_manual', { page: 'zh-CN/first-app' }, /]\(zh-CN\/payments#/);
   await call('read_manual', { page: '../../Cargo.toml' }, /the manual has no page/, true);
   await call('search_manual', { words: '退款' }, /^\[page zh-CN\/payments]/);
   await call('read_manual', { page: 'zh-CN/payments' }, /^# 支付\n/);

@@ -52,16 +52,3 @@ pub(crate) fn search(words: &str) -> String {
         false => shown.collect::<Vec<_>>().join("\n\n"),
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_name_of_every_page_opens_that_page() {
-        for expected in PAGES {
-            let name = full_name(expected);
-            assert_eq!(page(&format!("{name}#section")), Ok(expected.rename_links(expected.text, full_name)), "{name}");
-        }
-    }
-}
