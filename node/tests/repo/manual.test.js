@@ -12,7 +12,7 @@ const { linkProblems, resultProblems, translationProblems } = require('./checks'
 const ROOT = path.join(__dirname, '../../..');
 const docs = fs.readdirSync(path.join(ROOT, 'docs'), { recursive: true }).filter((name) => name.endsWith('.md'));
 
-for (const page of ['README.md', 'README.zh-CN.md', 'CHANGELOG.md', 'CHANGELOG.zh-CN.md', 'client/README.md', 'client/js/README.md', 'node/tests/README.md', ...docs.map((name) => `docs/${name}`)]) {
+for (const page of ['README.md', 'README.zh-CN.md', 'CHANGELOG.md', 'CHANGELOG.zh-CN.md', 'client/README.md', 'client/README.zh-CN.md', 'client/js/README.md', 'client/js/README.zh-CN.md', 'node/tests/README.md', ...docs.map((name) => `docs/${name}`)]) {
   const file = path.join(ROOT, page);
   test(`${page} has no broken links`, () => assert.deepEqual(linkProblems(file), []));
   const original = path.join(ROOT, page.replace(/[./]zh-CN/, ''));
