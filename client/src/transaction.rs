@@ -30,7 +30,7 @@ impl Transaction {
     /// A view of a collection whose operations belong to the transaction, and see its earlier writes.
     ///
     /// It can find, insert, update and delete. An upsert must select its document by `_id`, and a query must match fewer than
-    /// 1,000 documents or have a limit.
+    /// 1,000 documents or have a limit of at most 1,000.
     pub fn collection<T>(&self, name: impl Into<String>) -> Collection<T> {
         self.client.collection(name)
     }
