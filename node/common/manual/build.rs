@@ -4,13 +4,13 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 const ROOT: &str = "../../..";
-const RUST_SDK: &str = "client/README.md";
-const MINI_PROGRAM_CLIENT: &str = "client/js/README.md";
 /// A link to a file outside these paths is shown as text.
-const SOURCES: [&str; 9] = [
+const SOURCES: [&str; 11] = [
     "docs",
-    RUST_SDK,
-    MINI_PROGRAM_CLIENT,
+    "client/README.md",
+    "client/README.zh-CN.md",
+    "client/js/README.md",
+    "client/js/README.zh-CN.md",
     "client/examples",
     "CHANGELOG.md",
     "CHANGELOG.zh-CN.md",
@@ -35,10 +35,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         };
         let language = if stem.contains("zh-CN") { "Chinese" } else { "English" };
         let name = stem.trim_start_matches("docs/").trim_start_matches("zh-CN/").trim_end_matches(".zh-CN");
-        let name = match path.as_str() {
-            RUST_SDK => "reference/rust-sdk".to_owned(),
-            MINI_PROGRAM_CLIENT => "reference/mini-program-client".to_owned(),
-            _ if name == "README" => String::new(),
+        let name = match name {
+            "client/README" => "reference/rust-sdk".to_owned(),
+            "client/js/README" => "reference/mini-program-client".to_owned(),
+            "README" => String::new(),
             _ => name.to_lowercase(),
         };
         let fields = format!("name: {name:?}, language: Language::{language}, source: {path:?}");

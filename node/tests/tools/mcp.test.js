@@ -66,7 +66,9 @@ test('with --allow-writes, every tool works', async (t) => {
     }
   }
   await call('read_manual', { page: 'changelog' }, /^# Changelog\n/);
-  await call('read_manual', { page: 'functions#secrets' }, /^# Functions\n/);
+  await call('read_manual', { page: 'functions#environment-variables-and-secrets' }, /^## Environment variables and secrets\n(?![^]*\n## )/);
+  await call('read_manual', { page: 'zh-CN/payments#refunds' }, /^## 退款\n/);
+  await call('read_manual', { page: 'functions#nothing' }, /has no section `nothing`/, true);
   await call('read_manual', { page: 'contents' }, /]\(rust-sdk\)/);
   await call('read_manual', { page: 'architecture' }, /]\(internals\/functions\)/);
   await call('read_manual', { page: 'internals/functions' }, /]\(architecture#subsystems\)/);

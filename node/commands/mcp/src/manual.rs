@@ -27,16 +27,20 @@ fn full_name(page: &Page) -> String {
     format!("{prefix}{}", short_name(page))
 }
 
-/// Returns a page whose links name other pages as this function takes them, because a request does not say where a link stood.
+/// Returns a page, or the section after `#` in `name`. Its links name other pages as this function takes them, because a request
+/// does not say where a link stood.
 pub(crate) fn page(name: &str) -> Result<String, String> {
-    let path = name.split_once('#').map_or(name, |(path, _)| path).trim_end_matches(".md");
+    let (path, anchor) = name.split_once('#').unwrap_or((name, ""));
     let language = if path.starts_with(CHINESE) { Language::Chinese } else { Language::English };
-    let path = path.trim_start_matches(CHINESE);
+    let path = path.trim_start_matches(CHINESE).trim_end_matches(".md");
     let found = pages().find(|page| page.name.eq_ignore_ascii_case(path) || short_name(page) == path);
-    let found = found.and_then(|page| Page::find(page.name, language));
-    found.map(|page| page.rename_links(page.text, full_name)).ok_or_else(|| {
+    let page = found.and_then(|page| Page::find(page.name, language)).ok_or_else(|| {
         let names: Vec<&str> = pages().map(short_name).collect();
-        format!("the manual has no page `{name:.64}`; use one of {}", names.join(", "))
+        format!("the manual has no page `{path:.64}`, and no source files; use one of {}", names.join(", "))
+    })?;
+    let text = if anchor.is_empty() { Some(page.text) } else { page.section(anchor) };
+    text.map(|text| page.rename_links(text, full_name)).ok_or_else(|| {
+        format!("the page `{}` has no section `{anchor:.64}`; read it without `#`, or search", full_name(page))
     })
 }
 

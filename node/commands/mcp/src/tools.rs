@@ -146,8 +146,8 @@ pub(crate) const TOOLS: &[Tool] = &[
     reads(
         "read_manual",
         &[],
-        "Return a page of the manual",
-        &[Parameter("page", Text, Position, "A name such as functions, auth-and-rules or zh-CN/payments")],
+        "Return a page of the manual, or one of its sections",
+        &[Parameter("page", Text, Position, "A name such as functions, payments#refunds or zh-CN/payments")],
     ),
     writes(
         "change_documents",

@@ -70,6 +70,12 @@ impl Page {
         markdown::sections(first_line).pop().map(|section| section.heading).unwrap_or_default()
     }
 
+    /// The Markdown of a section and its subsections. `anchor` is that of its heading in either language.
+    pub fn section(&self, anchor: &str) -> Option<&'static str> {
+        let translation = Self::find(self.name, self.language.other()).unwrap_or(self);
+        markdown::with_subsections(self.text, translation.text, anchor)
+    }
+
     /// Replaces the path in each link to another page by that page's `name`. `markdown` is this page or a part of it.
     pub fn rename_links(&self, markdown: &str, name: impl Fn(&Self) -> String) -> String {
         markdown::rename_links(self, markdown, name)

@@ -70,7 +70,7 @@ mod tests {
             (Chinese, Chinese, "../../../CHANGELOG.zh-CN.md", "zh-CN/changelog"),
             (Chinese, Chinese, "../../internals/testing.md", "zh-CN/internals/testing"),
             (Chinese, Chinese, "../../guides/files.md", "en/guides/files"),
-            (English, Chinese, "../../client/README.md#errors", "zh-CN/reference/rust-sdk#errors"),
+            (Chinese, Chinese, "../../../client/README.zh-CN.md#errors", "zh-CN/reference/rust-sdk#errors"),
             (English, English, "../../client/js/README.md", "en/reference/mini-program-client"),
             (English, English, "../../deploy/install/proxy/nginx.conf", "static/deploy/install/proxy/nginx.conf"),
         ] {

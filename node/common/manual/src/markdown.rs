@@ -5,13 +5,14 @@
 use std::ops::Range;
 
 use maud::html;
-use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
+use pulldown_cmark::{Event, HeadingLevel, Options, Parser, Tag, TagEnd};
 
 use crate::{Language, Page, links};
 
 /// A heading and what follows it, up to the next heading of any level.
 pub(crate) struct Section {
     pub(crate) heading: String,
+    level: HeadingLevel,
     pub(crate) anchor: String,
     /// Without markup and without the heading.
     pub(crate) text: String,
@@ -38,12 +39,12 @@ pub(crate) fn sections(text: &str) -> Vec<Section> {
     let mut sections: Vec<Section> = Vec::new();
     let mut is_heading = false;
     for (event, range) in events(text) {
-        if let Event::Start(Tag::Heading { .. }) = event {
+        if let Event::Start(Tag::Heading { level, .. }) = event {
             if let Some(previous) = sections.last_mut() {
                 previous.range.end = range.start;
             }
             let range = range.start..text.len();
-            sections.push(Section { heading: String::new(), anchor: String::new(), text: String::new(), range });
+            sections.push(Section { heading: String::new(), level, anchor: String::new(), text: String::new(), range });
             is_heading = true;
         }
         let Some((section, earlier)) = sections.split_last_mut() else { continue };
@@ -61,6 +62,16 @@ pub(crate) fn sections(text: &str) -> Vec<Section> {
         }
     }
     sections
+}
+
+/// The section of `text` that has `anchor` there or in its `translation`, up to the next heading of the same or a higher level.
+pub(crate) fn with_subsections<'a>(text: &'a str, translation: &str, anchor: &str) -> Option<&'a str> {
+    let position = |sections: &[Section]| sections.iter().position(|section| section.anchor == anchor);
+    let own = sections(text);
+    let at = position(&own).or_else(|| position(&sections(translation)))?;
+    let (section, later) = own.get(at..)?.split_first()?;
+    let next = later.iter().find(|next| next.level <= section.level);
+    Some(&text[section.range.start..next.map_or(text.len(), |next| next.range.start)])
 }
 
 /// The anchor that GitHub gives to a heading.
@@ -161,6 +172,34 @@ mod tests {
             "# WeChat's `/tcb/` API\n## -502003\n```sh\n# no\n```\n## 重复退款？\n## [A_b](x.md)\n## A_b\n## A_b\n";
         let anchors: Vec<_> = sections(text).into_iter().map(|section| section.anchor).collect();
         assert_eq!(anchors, ["wechats-tcb-api", "-502003", "重复退款", "a_b", "a_b-1", "a_b-2"]);
+    }
+
+    #[test]
+    fn a_section_has_its_subsections_and_the_anchor_of_its_translation() {
+        let (text, translation) = ("# 甲\n## 乙\n1\n### 丙\n2\n## 丁\n3\n", "# A\n## B\n1\n### C\n2\n## D\n3\n");
+        for (anchor, expected) in [
+            ("甲", Some(text)),
+            ("乙", Some("## 乙\n1\n### 丙\n2\n")),
+            ("c", Some("### 丙\n2\n")),
+            ("d", Some("## 丁\n3\n")),
+            ("e", None),
+        ] {
+            assert_eq!(with_subsections(text, translation, anchor), expected, "{anchor}");
+        }
+    }
+
+    #[test]
+    fn every_link_to_a_section_names_a_heading() {
+        for page in crate::PAGES {
+            for (event, _) in events(page.text) {
+                if let Event::Start(Tag::Link { dest_url, .. }) = event
+                    && let Some(linked) = links::linked_page(page, &dest_url)
+                    && let Some((_, anchor)) = dest_url.split_once('#')
+                {
+                    assert!(linked.section(anchor).is_some(), "{}: {dest_url}", page.source);
+                }
+            }
+        }
     }
 
     #[test]
