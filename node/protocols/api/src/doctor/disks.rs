@@ -6,7 +6,7 @@ use yunbase_server_proto::DiskUse;
 
 /// How many of the largest parts a finding names.
 const PARTS_NAMED: usize = 3;
-const FIX: &str = "run `yunbase status` for the details, then delete and purge what is not needed, or enlarge the disk";
+const FIX: &str = "run `yunbase status` for the details, then delete and purge what is not needed, delete the files of other programs, or enlarge the disk";
 
 pub(super) fn check(disk: &DiskUse) -> Option<Issue> {
     let (check, state) = match (disk.state.as_str(), disk.days_left) {

@@ -1,1 +1,0 @@
-export{t as default}from"./HostNotes-zuesW5r8.js";

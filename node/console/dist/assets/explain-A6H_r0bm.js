@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-2T-0ua4l.js";

@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-B1DAONiF.js";
