@@ -8,7 +8,7 @@ const path = require('node:path');
 const { after, test } = require('node:test');
 const { factsOf, presentIn, record } = require('./surface');
 
-const RELEASE = '0.6.0';
+const RELEASE = '0.7.0';
 const SOURCE = path.join(__dirname, '../../../..');
 
 function broken(recorded, folder) {
