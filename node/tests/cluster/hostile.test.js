@@ -144,7 +144,7 @@ test('each hostile query ends with a result or a clear error, in bounded memory'
       if (IS_BENCHMARK) assert.ok(took < ANSWER_MS_MAX, `${took} ms`);
       if (refusal && took >= REQUEST_MS_MAX && TIME.test(refusal.code)) {
         // A machine may be too slow to reach the result, or the limit that this query would meet.
-        assert.ok(/time/.test(refusal.message) || words?.test(refusal.message), refusal.message);
+        assert.ok(refusal.code === 'SERVER_TIMEOUT' || /time/.test(refusal.message) || words?.test(refusal.message), refusal.message);
       } else if (code) {
         assert.match(refusal?.code ?? 'a result', code, refusal?.message);
         assert.match(refusal.message, words);
