@@ -69,6 +69,11 @@ test('with --allow-writes, every tool works', async (t) => {
   await call('read_manual', { page: 'functions#environment-variables-and-secrets' }, /^## Environment variables and secrets\n(?![^]*\n## )/);
   await call('read_manual', { page: 'zh-CN/payments#refunds' }, /^## 退款\n/);
   await call('read_manual', { page: 'functions#nothing' }, /has no section `nothing`/, true);
+  await call('read_manual', { page: '#refunds' }, /names no page/, true);
+  await call('read_manual', { page: 'database' }, /]\(database#transactions\)/);
+  await call('read_manual', { page: 'zh-CN/monitoring' }, /]\(zh-CN\/alerts\)/);
+  await call('read_manual', { page: 'rust-sdk' }, /]\(client\/examples\/transfer\.rs\)/);
+  await call('read_manual', { page: 'client/examples/transfer.rs' }, /async fn main/);
   await call('read_manual', { page: 'contents' }, /]\(rust-sdk\)/);
   await call('read_manual', { page: 'architecture' }, /]\(internals\/functions\)/);
   await call('read_manual', { page: 'internals/functions' }, /]\(architecture#subsystems\)/);

@@ -1,6 +1,6 @@
 //! The manual of this release as an agent gets it: in Markdown, and by short names.
 
-use yunbase_manual::{Language, PAGES, Page};
+use yunbase_manual::{Language, PAGES, Page, site};
 
 const SECTIONS_MAX: usize = 5;
 /// Precedes the name of a Chinese page.
@@ -21,35 +21,46 @@ pub(crate) fn short_name(page: &Page) -> &'static str {
     if page.is_internal() && is_taken() { page.name } else { file_name(page) }
 }
 
-/// The name by which [`page`] finds this page in its language.
-fn full_name(page: &Page) -> String {
-    let prefix = if page.language == Language::Chinese { CHINESE } else { "" };
+/// The name by which [`page`] finds this page for a reader of `language`.
+fn full_name(page: &Page, language: Language) -> String {
+    let prefix = if language == Language::Chinese { CHINESE } else { "" };
     format!("{prefix}{}", short_name(page))
 }
 
-/// Returns a page, or the section after `#` in `name`. Its links name other pages as this function takes them, because a request
-/// does not say where a link stood.
+/// Returns a page, its section after `#` in `name`, or a text file that the manual offers. The links of a page name their targets as
+/// this function takes them, because a request does not say where a link stood.
 pub(crate) fn page(name: &str) -> Result<String, String> {
     let (path, anchor) = name.split_once('#').unwrap_or((name, ""));
+    if path.is_empty() {
+        return Err(format!("`{name:.64}` names no page; use a name such as `contents` or `payments#refunds`"));
+    }
+    if let Some((_, bytes)) = site::files().find(|(file, _)| *file == path) {
+        return str::from_utf8(bytes)
+            .map(str::to_owned)
+            .map_err(|_| format!("`{path}` is not text, so only the console shows it"));
+    }
     let language = if path.starts_with(CHINESE) { Language::Chinese } else { Language::English };
-    let path = path.trim_start_matches(CHINESE).trim_end_matches(".md");
-    let found = pages().find(|page| page.name.eq_ignore_ascii_case(path) || short_name(page) == path);
+    let short = path.trim_start_matches(CHINESE).trim_end_matches(".md");
+    let found = pages().find(|page| page.name.eq_ignore_ascii_case(short) || short_name(page) == short);
     let page = found.and_then(|page| Page::find(page.name, language)).ok_or_else(|| {
         let names: Vec<&str> = pages().map(short_name).collect();
-        format!("the manual has no page `{path:.64}`, and no source files; use one of {}", names.join(", "))
+        format!(
+            "the manual has no page or file `{path:.64}`; use one of {}, after `{CHINESE}` for Chinese",
+            names.join(", ")
+        )
     })?;
-    let text = if anchor.is_empty() { Some(page.text) } else { page.section(anchor) };
-    text.map(|text| page.rename_links(text, full_name)).ok_or_else(|| {
-        format!("the page `{}` has no section `{anchor:.64}`; read it without `#`, or search", full_name(page))
-    })
+    let text = if anchor.is_empty() { Some(page.text) } else { page.section(&anchor.to_lowercase()) };
+    text.map(|text| page.rename_links(text, language, full_name))
+        .ok_or_else(|| format!("the page `{path}` has no section `{anchor:.64}`; read it without `#`, or search"))
 }
 
 /// The best sections, each after the name by which its page can be read.
 pub(crate) fn search(words: &str) -> String {
     let hits = yunbase_manual::search(words, Language::English, SECTIONS_MAX);
     let shown = hits.iter().map(|hit| {
-        let section = hit.page.rename_links(hit.markdown.trim_matches(['#', ' ', '\n']), full_name);
-        format!("[page {}] {section}", full_name(hit.page))
+        let language = hit.page.language;
+        let section = hit.page.rename_links(hit.markdown.trim_matches(['#', ' ', '\n']), language, full_name);
+        format!("[page {}] {section}", full_name(hit.page, language))
     });
     match hits.is_empty() {
         true => "No section contains these words.".to_owned(),

@@ -146,7 +146,7 @@ pub(crate) const TOOLS: &[Tool] = &[
     reads(
         "read_manual",
         &[],
-        "Return a page of the manual, or one of its sections",
+        "Return a page of the manual, one of its sections, or a sample file that it links to",
         &[Parameter("page", Text, Position, "A name such as functions, payments#refunds or zh-CN/payments")],
     ),
     writes(

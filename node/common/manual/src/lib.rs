@@ -76,9 +76,10 @@ impl Page {
         markdown::with_subsections(self.text, translation.text, anchor)
     }
 
-    /// Replaces the path in each link to another page by that page's `name`. `markdown` is this page or a part of it.
-    pub fn rename_links(&self, markdown: &str, name: impl Fn(&Self) -> String) -> String {
-        markdown::rename_links(self, markdown, name)
+    /// Gives each link a target that does not depend on this page: the `name` of a page in the language in which it opens for a
+    /// reader of `language`, or the path of a file in the repository. `markdown` is this page or a part of it.
+    pub fn rename_links(&self, markdown: &str, language: Language, name: impl Fn(&Self, Language) -> String) -> String {
+        markdown::rename_links(markdown, |target| links::rename(self, language, target, &name))
     }
 
     /// Whether the page is about the implementation rather than about using yunbase.

@@ -26,7 +26,7 @@ fn resolve(from: &Page, relative: &str) -> String {
     segments.join("/")
 }
 
-pub(crate) fn split_fragment(target: &str) -> (&str, &str) {
+fn split_fragment(target: &str) -> (&str, &str) {
     target.split_at(target.find('#').unwrap_or(target.len()))
 }
 
@@ -36,6 +36,11 @@ pub(crate) fn linked_page(from: &Page, target: &str) -> Option<&'static Page> {
     PAGES.iter().find(|page| page.source == path)
 }
 
+/// The language in which a link from `from` opens `page`. A link that could have stayed in its page's language asks for the other one.
+fn language_after(from: &Page, page: &Page, reader: Language) -> Language {
+    if page.language != from.language && page.has_translation() { page.language } else { reader }
+}
+
 /// The address for a link in `from`, for a reader of `language`. The error is the path of a file that the manual lacks.
 pub(crate) fn rewrite(from: &Page, language: Language, target: &str) -> Result<String, String> {
     let (relative, fragment) = split_fragment(target);
@@ -43,14 +48,28 @@ pub(crate) fn rewrite(from: &Page, language: Language, target: &str) -> Result<S
         return Ok(target.to_owned());
     }
     if let Some(page) = linked_page(from, target) {
-        // A link that could have stayed in its page's language asks for the other one.
-        let is_switch = page.language != from.language && page.has_translation();
-        return Ok(address(if is_switch { page.language } else { language }, page.name) + fragment);
+        return Ok(address(language_after(from, page, language), page.name) + fragment);
     }
     let path = resolve(from, relative);
     match FILES.iter().any(|(file, _)| *file == path) {
         true => Ok(format!("{BASE}/{STATIC}/{path}")),
         false => Err(path),
+    }
+}
+
+/// A link's target in a form that does not depend on the page `from`: the `name` of a page, or the path of a file in the repository.
+pub(crate) fn rename(
+    from: &Page,
+    language: Language,
+    target: &str,
+    name: impl Fn(&Page, Language) -> String,
+) -> String {
+    let (relative, fragment) = split_fragment(target);
+    let page = if relative.is_empty() { Some(from) } else { linked_page(from, target) };
+    match page {
+        Some(page) => name(page, language_after(from, page, language)) + fragment,
+        None if relative.contains(':') => target.to_owned(),
+        None => resolve(from, relative) + fragment,
     }
 }
 

@@ -94,14 +94,14 @@ pub(crate) fn linked_pages(page: &Page) -> impl Iterator<Item = &'static Page> {
     })
 }
 
-pub(crate) fn rename_links(page: &Page, text: &str, name: impl Fn(&Page) -> String) -> String {
+/// Replaces the target of each inline link in `text`.
+pub(crate) fn rename_links(text: &str, rename: impl Fn(&str) -> String) -> String {
     let (mut renamed, mut copied) = (String::new(), 0);
     for (event, range) in Parser::new(text).into_offset_iter() {
         if let Event::Start(Tag::Link { dest_url, .. }) = event
-            && let Some(linked) = links::linked_page(page, &dest_url)
             && let Some(label) = text[..range.end].strip_suffix(')').and_then(|link| link.strip_suffix(&*dest_url))
         {
-            renamed.extend([&label[copied..], &name(linked), links::split_fragment(&dest_url).1]);
+            renamed.extend([&label[copied..], &rename(&dest_url)]);
             copied = range.end - 1;
         }
     }
@@ -210,12 +210,19 @@ mod tests {
     }
 
     #[test]
-    fn only_links_to_other_pages_are_renamed() {
+    fn renamed_links_do_not_depend_on_their_page() {
         let page = Page::find("internals/architecture", Language::English).unwrap();
-        let others = "[c](#c) [d](../../Cargo.toml) `[e](testing.md)`";
-        let text = format!("[甲](testing.md#fuzzing) [b](../../client/README.md) {others}");
-        let renamed = page.rename_links(&text, |linked| linked.name.to_owned());
-        assert_eq!(renamed, format!("[甲](internals/testing#fuzzing) [b](reference/rust-sdk) {others}"));
+        for (text, expected) in [
+            (
+                "[甲](testing.md#fuzzing) [b](../../client/README.md)",
+                "[甲](zh-CN/internals/testing#fuzzing) [b](zh-CN/reference/rust-sdk)",
+            ),
+            ("[c](#c) [d](../../Cargo.toml)", "[c](zh-CN/internals/architecture#c) [d](Cargo.toml)"),
+            ("`[e](testing.md)` [f](https://example.com/#f)", "`[e](testing.md)` [f](https://example.com/#f)"),
+        ] {
+            let name = |linked: &Page, language: Language| format!("{}/{}", language.tag(), linked.name);
+            assert_eq!(page.rename_links(text, Language::Chinese, name), expected);
+        }
     }
 
     #[test]
