@@ -2,13 +2,16 @@
 
 use std::time::Duration;
 
-/// Callers count milliseconds back from now in an `i64`, which this many days cannot overflow.
-const LENGTH_MAX: Duration = Duration::from_secs(u32::MAX as u64 * 24 * 3600);
+use jiff::SpanRelativeTo;
+use jiff::fmt::friendly::SpanParser;
 
-/// A length of time of at least a second, such as `90s`, `30m`, `2h`, `7d`.
+/// Parses a length of time of at least a second, such as `90s`, `30m`, `2h`, `7d`.
+/// Months and years have no fixed length, and are refused.
 pub fn parse_length(text: &str) -> Result<Duration, String> {
-    let length = humantime::parse_duration(text).ok();
-    let length = length.filter(|length| (Duration::from_secs(1)..=LENGTH_MAX).contains(length));
+    let span = SpanParser::new().parse_span(text);
+    let length =
+        span.and_then(|span| span.to_duration(SpanRelativeTo::days_are_24_hours())).and_then(Duration::try_from);
+    let length = length.ok().filter(|length| *length >= Duration::from_secs(1));
     length.ok_or_else(|| "expected a duration such as 90s, 30m, 2h, 7d".to_owned())
 }
 
@@ -35,8 +38,9 @@ mod tests {
         assert_eq!(parse_length("90s"), Ok(Duration::from_secs(90)));
         assert_eq!(parse_length("2h"), Ok(Duration::from_secs(7200)));
         assert_eq!(parse_length("7d"), Ok(Duration::from_secs(604_800)));
+        assert_eq!(parse_length("2w"), parse_length("14 days"));
         assert_eq!(parse_length("1h30m"), parse_length("90m"));
-        for wrong in ["", "5", "h", "0", "0s", "500ms", "-1s", "500000000000y", "é", "1é"] {
+        for wrong in ["", "5", "h", "0", "0s", "500ms", "-1s", "1h ago", "1y", "500000000000d", "é", "1é"] {
             assert!(parse_length(wrong).is_err(), "{wrong}");
         }
     }

@@ -1,6 +1,6 @@
 //! BSON to EJSON text.
 
-use std::fmt::Write as _;
+use std::fmt::{NumBuffer, Write as _};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -118,7 +118,7 @@ impl<const IN_STRING: bool> Writer<'_, IN_STRING> {
     }
 
     fn integer(&mut self, notation: &str, value: i64) {
-        self.number(notation, itoa::Buffer::new().format(value));
+        self.number(notation, value.format_into(&mut NumBuffer::new()));
     }
 
     fn double(&mut self, value: f64) {
