@@ -161,6 +161,8 @@ fn check_size(bytes: &Bytes) -> Result<(), InvalidChunk> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -196,6 +198,6 @@ mod tests {
         let other = ChunkHash::of(b"other");
         assert_eq!(Chunk::verified(other, bytes), Err(InvalidChunk::Mismatch { expected: other, found: chunk.hash() }));
         let large = Bytes::from(vec![0; CHUNK_BYTES_MAX + 1]);
-        assert!(matches!(Chunk::new(large), Err(InvalidChunk::TooLarge { .. })));
+        assert_matches!(Chunk::new(large), Err(InvalidChunk::TooLarge { .. }));
     }
 }

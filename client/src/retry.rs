@@ -134,6 +134,8 @@ pub(crate) fn pause(attempt: u32, endpoints: usize, rng: &mut impl RngExt) -> Du
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use rand::SeedableRng;
     use rand::rngs::StdRng;
 
@@ -158,16 +160,16 @@ mod tests {
     #[test]
     fn an_answer_finishes() {
         let done = || Attempt::Answered(Some(response::Result::Done(Done {})));
-        assert!(matches!(decide(Class::Sequenced, true, done()), Next::Finish(_)));
-        assert!(matches!(decide(Class::Repeatable, false, done()), Next::Finish(_)));
+        assert_matches!(decide(Class::Sequenced, true, done()), Next::Finish(_));
+        assert_matches!(decide(Class::Repeatable, false, done()), Next::Finish(_));
     }
 
     #[test]
     fn a_lost_write_is_ambiguous_and_a_lost_read_is_not() {
-        assert!(matches!(decide(Class::Sequenced, false, lost()), Next::Again { ambiguous: true, .. }));
-        assert!(matches!(decide(Class::Repeatable, false, lost()), Next::Again { ambiguous: false, .. }));
+        assert_matches!(decide(Class::Sequenced, false, lost()), Next::Again { ambiguous: true, .. });
+        assert_matches!(decide(Class::Repeatable, false, lost()), Next::Again { ambiguous: false, .. });
         let not_sent = Attempt::NotSent(LinkError::Broken("refused".into()));
-        assert!(matches!(decide(Class::Sequenced, false, not_sent), Next::Again { ambiguous: false, .. }));
+        assert_matches!(decide(Class::Sequenced, false, not_sent), Next::Again { ambiguous: false, .. });
     }
 
     #[test]
@@ -214,18 +216,18 @@ mod tests {
     #[test]
     fn retry_advice_is_followed() {
         let next = decide(Class::Sequenced, false, failure("UNAVAILABLE", Retry::Safe));
-        assert!(matches!(next, Next::Again { ambiguous: false, hint: Some(hint), .. } if hint == "http://b"));
+        assert_matches!(next, Next::Again { ambiguous: false, hint: Some(hint), .. } if hint == "http://b");
         let next = decide(Class::Sequenced, false, failure("UNAVAILABLE", Retry::SameSequence));
-        assert!(matches!(next, Next::Again { ambiguous: true, .. }));
+        assert_matches!(next, Next::Again { ambiguous: true, .. });
     }
 
     #[test]
     fn an_expired_session_is_replaced_only_when_nothing_can_have_happened() {
         let next = decide(Class::Sequenced, false, failure(SESSION_EXPIRED, Retry::Safe));
-        assert!(matches!(next, Next::NewSession(_)));
+        assert_matches!(next, Next::NewSession(_));
         for (ambiguous, retry) in [(true, Retry::Safe), (false, Retry::Never), (true, Retry::SameSequence)] {
             let next = decide(Class::Sequenced, ambiguous, failure(SESSION_EXPIRED, retry));
-            assert!(matches!(next, Next::Fail(error) if error.is_unknown()));
+            assert_matches!(next, Next::Fail(error) if error.is_unknown());
         }
     }
 
@@ -243,7 +245,7 @@ mod tests {
         let mut odd = Failure { retry: 99, ..Failure::default() };
         odd.code = "X".into();
         let next = decide(Class::Sequenced, false, Attempt::Answered(Some(response::Result::Failure(odd))));
-        assert!(matches!(next, Next::Again { ambiguous: true, .. }), "unknown advice is read as the careful one");
+        assert_matches!(next, Next::Again { ambiguous: true, .. }, "unknown advice is read as the careful one");
     }
 
     #[test]

@@ -86,6 +86,8 @@ impl Format {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     const FORMAT: Format = Format { what: "sample", magic: 0xA1, version: 3, body_bytes_max: 64 };
@@ -102,15 +104,15 @@ mod tests {
         let record = FORMAT.encode(&7u32).unwrap();
         let mut trailing = record.clone();
         trailing.push(0);
-        assert!(matches!(FORMAT.decode::<u32>(&trailing), Err(CodecError::Body { .. })));
-        assert!(matches!(FORMAT.decode::<u32>(&record[..5]), Err(CodecError::Body { .. })));
-        assert!(matches!(FORMAT.decode::<u32>(&record[..1]), Err(CodecError::TooShort { .. })));
+        assert_matches!(FORMAT.decode::<u32>(&trailing), Err(CodecError::Body { .. }));
+        assert_matches!(FORMAT.decode::<u32>(&record[..5]), Err(CodecError::Body { .. }));
+        assert_matches!(FORMAT.decode::<u32>(&record[..1]), Err(CodecError::TooShort { .. }));
         let mut other = record.clone();
         other[0] = 0;
-        assert!(matches!(FORMAT.decode::<u32>(&other), Err(CodecError::WrongMagic { .. })));
+        assert_matches!(FORMAT.decode::<u32>(&other), Err(CodecError::WrongMagic { .. }));
         other = record;
         other[1] = 9;
-        assert!(matches!(FORMAT.decode::<u32>(&other), Err(CodecError::UnknownVersion { .. })));
+        assert_matches!(FORMAT.decode::<u32>(&other), Err(CodecError::UnknownVersion { .. }));
         assert!(FORMAT.encode(&vec![0u8; 65]).is_err());
         // A length prefix that claims more than the limit must fail before it allocates.
         let mut huge = vec![0xA1, 3];

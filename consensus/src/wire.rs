@@ -236,6 +236,7 @@ pub(crate) fn refused(reason: Reason, detail: impl Into<String>) -> ResponseBody
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::collections::{BTreeMap, BTreeSet};
 
     use super::proto::append_reply::Outcome;
@@ -307,6 +308,6 @@ mod tests {
         });
         assert!(buffer.is_unique());
         let payload = entry.unwrap().payload;
-        assert!(matches!(payload, EntryPayload::Normal(batch) if *batch.packed() == buffer));
+        assert_matches!(payload, EntryPayload::Normal(batch) if *batch.packed() == buffer);
     }
 }

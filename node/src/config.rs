@@ -211,6 +211,8 @@ pub(crate) struct Explained {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -270,7 +272,7 @@ mod tests {
     #[test]
     fn mistakes_are_named() {
         let mut layers = Layers::defaults();
-        assert!(matches!(layers.set("htp_address", String::new(), Source::Flag), Err(ConfigError::UnknownKey(_))));
+        assert_matches!(layers.set("htp_address", String::new(), Source::Flag), Err(ConfigError::UnknownKey(_)));
         layers.set("groups", "many".to_owned(), Source::Flag).expect("known key");
         let error = Config::from_layers(&layers).expect_err("not a number").to_string();
         assert!(error.contains("groups") && error.contains("flag"), "{error}");

@@ -143,19 +143,21 @@ fn checksum(body: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
     fn markers_are_written_once_and_read_back() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("disk");
-        assert!(matches!(Marker::read(&path), Err(MarkerError::Missing { .. })));
+        assert_matches!(Marker::read(&path), Err(MarkerError::Missing { .. }));
         let marker = Marker { disk: DiskId([0xa5; 16]) };
         marker.write(&path).unwrap();
         assert_eq!(Marker::read(&path).unwrap(), marker);
-        assert!(matches!(marker.write(&path), Err(MarkerError::NotEmpty { .. })));
+        assert_matches!(marker.write(&path), Err(MarkerError::NotEmpty { .. }));
         fs::write(path.join(MARKER_FILE), "nonsense\n").unwrap();
-        assert!(matches!(Marker::read(&path), Err(MarkerError::Invalid { .. })));
+        assert_matches!(Marker::read(&path), Err(MarkerError::Invalid { .. }));
     }
 
     #[test]

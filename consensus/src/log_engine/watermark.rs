@@ -241,6 +241,8 @@ fn create(folder: &Path) -> io::Result<File> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn durable(dir: &Path) -> Option<u64> {
@@ -266,7 +268,7 @@ mod tests {
         assert_eq!(durable(dir.path()), Some(1000));
         let known = known.unwrap();
         assert_eq!(known.check(dir.path(), 1000), Ok(()));
-        assert!(matches!(known.check(dir.path(), 999), Err(LogError::TailLost { last: 999, durable: 1000, .. })));
+        assert_matches!(known.check(dir.path(), 999), Err(LogError::TailLost { last: 999, durable: 1000, .. }));
     }
 
     #[test]
@@ -284,6 +286,6 @@ mod tests {
         file.set_len(20).unwrap();
         let refused = Known::read(dir.path()).unwrap_err();
         let refused = refused.get_ref().and_then(|inner| inner.downcast_ref());
-        assert!(matches!(refused, Some(LogError::WatermarkDamaged { .. })));
+        assert_matches!(refused, Some(LogError::WatermarkDamaged { .. }));
     }
 }

@@ -1,5 +1,6 @@
 //! Who is let into a conversation, and that nobody else is heard.
 
+use std::assert_matches;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -132,7 +133,7 @@ async fn only_a_peer_of_ours_that_means_this_node_is_heard() {
     }
 
     let said = converse(&url, hello(OURS, 9, 1, PROTOCOL), 2).await;
-    assert!(matches!(said[..], [ResponseBody::Welcome(_), ResponseBody::Vote(_)]), "{said:?}");
+    assert_matches!(said[..], [ResponseBody::Welcome(_), ResponseBody::Vote(_)], "{said:?}");
     assert_eq!(handler.heard.load(Ordering::Relaxed), 1);
     host.shutdown().await.unwrap();
 }
@@ -182,7 +183,7 @@ async fn the_answer_to_a_probe_reaches_its_caller() {
     let parties = Parties { cluster: ClusterId(OURS), from: 2, to: 1 };
     let probe = PeerRequest(request(0, RequestBody::Probe(proto::Probe {})));
     let answer = network.call(parties, url.trim_start_matches("http://"), Lane::Control, probe, PATIENCE).await;
-    assert!(matches!(answer.unwrap().0.body, Some(ResponseBody::Welcome(_))));
+    assert_matches!(answer.unwrap().0.body, Some(ResponseBody::Welcome(_)));
     host.shutdown().await.unwrap();
 }
 

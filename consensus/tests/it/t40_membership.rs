@@ -1,5 +1,6 @@
 //! Members come and go, one change at a time, each based on the membership its author saw.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 
 use yunbase_consensus::{GroupId, MembershipError, Peer};
@@ -78,6 +79,6 @@ async fn impossible_changes_are_refused() {
     let follower = 1 + leader % 3;
     cluster.group(follower, group).read_barrier(soon()).await.unwrap();
     let refused = cluster.group(follower, group).remove(leader, version, soon()).await;
-    assert!(matches!(refused, Err(MembershipError::NotLeader { leader: Some((hint, _)) }) if hint == leader));
+    assert_matches!(refused, Err(MembershipError::NotLeader { leader: Some((hint, _)) }) if hint == leader);
     assert_eq!(leading.status().members.version, version);
 }

@@ -1,5 +1,6 @@
 //! What a group refuses: too much at once, what the disk has no room for, and strangers.
 
+use std::assert_matches;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -224,7 +225,7 @@ async fn strangers_are_refused() {
         let told = |ending: &Result<(), PeerError>| matches!(ending, Err(error) if error.to_string().contains(reason));
         until(|| endings.lock().unwrap().iter().any(told)).await;
         let read = stranger.read_barrier(Instant::now() + Duration::from_millis(2500)).await;
-        assert!(matches!(read, Err(ReadError::Unavailable { .. })), "{name}: {read:?}");
+        assert_matches!(read, Err(ReadError::Unavailable { .. }), "{name}: {read:?}");
         assert!(!stranger.watch_leader().borrow().here);
         assert_eq!(state.content().applied, [""; 0], "{name} learned of ours");
 

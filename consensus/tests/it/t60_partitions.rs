@@ -1,5 +1,6 @@
 //! Partitions and bad networks, simulated in memory on a virtual clock. Each case prints its seed on failure.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,7 +35,7 @@ async fn a_leader_that_is_cut_off_neither_commits_nor_reads() {
         let lost = sim.propose(old, "lost=1", 3 * lease);
         let stale = sim.groups[&old].read_barrier_by(Barrier::Quorum, cut + 3 * lease);
         let (lost, stale) = tokio::join!(lost, stale);
-        assert!(matches!(lost, Err(ProposeError::Unknown { .. })), "{lost:?}");
+        assert_matches!(lost, Err(ProposeError::Unknown { .. }));
         assert!(stale.is_err(), "{stale:?}");
         let leased = sim.groups[&old].read_barrier_by(Barrier::Lease, Instant::now() + lease).await;
         assert!(leased.is_err(), "{leased:?}");

@@ -1,5 +1,6 @@
 //! Nodes return to disk snapshots of different ages. No replica ever shows a mix of two histories.
 
+use std::assert_matches;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -306,7 +307,7 @@ async fn a_write_that_was_never_committed_leaves_no_copy() {
     world.write(&ALL, "election=held").await;
     world.network.partition(&BTreeSet::from([3]));
     let proposed = world.nodes[&3].group.propose(Bytes::from_static(b"teas=1"), Instant::now() + LONG).await;
-    assert!(matches!(proposed, Err(ProposeError::Unknown { .. })), "{proposed:?}");
+    assert_matches!(proposed, Err(ProposeError::Unknown { .. }));
     world.stop(&[3]).await;
     world.sell(&[1, 2], "cups", 1).await;
     world.network.heal();

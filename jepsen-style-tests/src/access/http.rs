@@ -217,6 +217,8 @@ pub fn number(value: &Value) -> Option<i64> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -234,6 +236,6 @@ mod tests {
         ] {
             assert!(!refused(code), "{code}");
         }
-        assert!(matches!(Failed::of_code(None), Failed::Unknown(_)));
+        assert_matches!(Failed::of_code(None), Failed::Unknown(_));
     }
 }

@@ -263,6 +263,8 @@ fn gaps(history: &History) -> Vec<Gap> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::report::sample::{completed, fault, history};
 
@@ -375,7 +377,7 @@ mod tests {
         let lost = history(steady(0, 10, Kind::Ok).chain(steady(10, 90, Kind::Info)));
         let faults = [fault("disk-full", &["n1"], SECOND, 2 * SECOND)];
         let figures = Availability::measure(&lost, &faults);
-        assert!(matches!(figures.faults[0].recovery, Wait::Never(waited) if waited > 6 * SECOND));
+        assert_matches!(figures.faults[0].recovery, Wait::Never(waited) if waited > 6 * SECOND);
         assert!(figures.faults[0].recovers_late());
         // The wait from the last answer to the end of the history counts too.
         assert!(figures.longest_gap.unwrap().length_ns() > 7 * SECOND);

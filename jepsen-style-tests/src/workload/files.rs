@@ -256,6 +256,8 @@ async fn read(session: &Session, path: &str) -> yunbase_client::Result<Value> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -268,8 +270,8 @@ mod tests {
             if let Some(last) = content.len().checked_sub(1) {
                 let mut damaged = content.clone();
                 damaged[last] ^= 1;
-                assert!(matches!(value_of(&damaged, bytes), Value::Text(_)));
-                assert!(matches!(value_of(&content[..last], bytes), Value::Text(_)));
+                assert_matches!(value_of(&damaged, bytes), Value::Text(_));
+                assert_matches!(value_of(&content[..last], bytes), Value::Text(_));
             }
         }
     }

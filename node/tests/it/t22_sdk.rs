@@ -1,5 +1,7 @@
 //! The Rust SDK against real nodes: its examples, transactions, bulk writes and streams.
 
+use std::assert_matches;
+
 // Each `main` only connects and calls `run`.
 #[allow(dead_code)]
 #[path = "../../../client/examples/bulk_upsert.rs"]
@@ -42,8 +44,8 @@ async fn check_bulk_writes(client: &Client) {
         Write::delete_one(doc! { "sku": "a", "n": 2 }),
     ];
     let results = items.bulk_write(writes).await;
-    assert!(matches!(results[0], Ok(Written::Updated(Updated { upserted_id: Some(_), .. }))), "{results:?}");
-    assert!(matches!(results[1], Ok(Written::Updated(Updated { modified: 1, .. }))), "{results:?}");
+    assert_matches!(results[0], Ok(Written::Updated(Updated { upserted_id: Some(_), .. })), "{results:?}");
+    assert_matches!(results[1], Ok(Written::Updated(Updated { modified: 1, .. })), "{results:?}");
     assert_eq!(results[2].as_ref().unwrap_err().code(), "DATABASE_DUPLICATE_WRITE");
     assert_eq!(results[3].as_ref().unwrap(), &Written::Deleted(1));
 }

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)] // Clippy knows tests by their attribute, and not what they share.
 
+use std::assert_matches;
 use std::ffi::OsString;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -305,7 +306,7 @@ async fn what_is_missing_is_said() {
     let machine = machine(Isolation::Process).await;
     let protections = machine.launcher.protections();
     let network = protections.iter().find(|it| it.name == "network").unwrap();
-    assert!(matches!(network.state, ProtectionState::Absent { .. }));
+    assert_matches!(network.state, ProtectionState::Absent { .. });
 }
 
 #[tokio::test]

@@ -1,5 +1,7 @@
 //! Full disks, failing disks, and segments with garbage.
 
+use std::assert_matches;
+
 use rand::rngs::StdRng;
 use rand::{Rng, RngExt, SeedableRng};
 
@@ -123,15 +125,15 @@ async fn a_failed_sync_is_final_and_what_it_lost_is_not_shown_again() {
             Faults { sync_error_at: Some(0), ..Faults::default() }
         });
         let refused = store.put(&lost).await;
-        assert!(matches!(refused, Err(PutError::ReadOnly { .. })), "{refused:?}");
+        assert_matches!(refused, Err(PutError::ReadOnly { .. }));
         // The disk works again; nobody knows what it lost.
         for chunk in [&lost, &other, &kept] {
-            assert!(matches!(store.put(chunk).await, Err(PutError::ReadOnly { .. })));
+            assert_matches!(store.put(chunk).await, Err(PutError::ReadOnly { .. }));
         }
         let status = store.status().await.disks.remove(0);
-        assert!(matches!(status.state, DiskState::ReadOnly { .. }));
+        assert_matches!(status.state, DiskState::ReadOnly { .. });
         assert_eq!(store.get(kept.hash()).await.unwrap(), kept.bytes());
-        assert!(matches!(store.get(lost.hash()).await, Err(GetError::NotFound(_))));
+        assert_matches!(store.get(lost.hash()).await, Err(GetError::NotFound(_)));
         let pinned = store.pin(UploadId(1), &[kept.hash()]).await.unwrap();
         assert_eq!(pinned, [false], "nothing can be noted on this disk");
         store.close().await;
@@ -170,7 +172,7 @@ async fn other_disks_go_on() {
         store.put(chunk).await.unwrap();
     }
     let states: Vec<_> = store.status().await.disks;
-    assert!(matches!(states[1].state, DiskState::ReadOnly { .. }));
+    assert_matches!(states[1].state, DiskState::ReadOnly { .. });
     assert_eq!(states[0].state, DiskState::Writable);
     for chunk in &chunks {
         assert_eq!(store.get(chunk.hash()).await.unwrap(), chunk.bytes());
@@ -192,7 +194,7 @@ async fn other_disks_go_on() {
     assert!(store.status().await.disks[0].chunks > 10);
     let twice = [disks[0].clone(), disks[0].clone()];
     let refused = open_sim(&twice, &edges, small_options()).await;
-    assert!(matches!(refused.err(), Some(OpenError::SameDisk(..))));
+    assert_matches!(refused.err(), Some(OpenError::SameDisk(..)));
 }
 
 /// Arbitrary segment contents cause no panic, and only bytes that match their hash are served.

@@ -1,6 +1,7 @@
 //! Random operations against a model, with crashes at any point. Acknowledged, pinned and fresh chunks
 //! survive, deleted ones stay deleted, and wrong bytes are never served.
 
+use std::assert_matches;
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::{BoxFuture, join_all};
@@ -360,7 +361,7 @@ impl Run {
                 }
             }
             Done::Collect(_, _, Err(error)) => {
-                assert!(matches!(error, CollectError::TooEarly { .. }));
+                assert_matches!(error, CollectError::TooEarly { .. });
             }
             Done::Get(hash, Ok(bytes)) => {
                 assert_eq!(bytes, self.chunks[hash].chunk.bytes());

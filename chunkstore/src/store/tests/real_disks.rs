@@ -1,5 +1,6 @@
 //! The store on the file system and RocksDB, with its threads.
 
+use std::assert_matches;
 use std::collections::HashSet;
 
 use futures::future::join_all;
@@ -70,17 +71,17 @@ async fn a_disk_that_is_not_mounted_is_reported_and_not_filled() {
     let dirs = dirs(root.path(), 2);
     std::fs::create_dir_all(&dirs[1]).unwrap();
     let refused = Store::open(&dirs, options()).await.err().unwrap();
-    assert!(matches!(&refused, OpenError::NoDisk(reasons) if reasons.len() == 2), "{refused}");
+    assert_matches!(&refused, OpenError::NoDisk(reasons) if reasons.len() == 2, "{refused}");
     initialize_disk(&dirs[0]).unwrap();
     assert!(initialize_disk(&dirs[0]).is_err());
     let store = Store::open(&dirs, options()).await.unwrap();
     let status = store.status().await.disks;
     assert_eq!(status[0].state, DiskState::Writable);
-    assert!(matches!(&status[1].state, DiskState::Absent { reason } if reason.contains("marker")));
+    assert_matches!(&status[1].state, DiskState::Absent { reason } if reason.contains("marker"));
     assert!(std::fs::read_dir(&dirs[1]).unwrap().next().is_none());
     // Two processes on one disk would destroy it.
     let second = Store::open(&dirs[..1], options()).await;
-    assert!(matches!(second.err(), Some(OpenError::NoDisk(_))));
+    assert_matches!(second.err(), Some(OpenError::NoDisk(_)));
     store.close().await;
 }
 
@@ -99,6 +100,6 @@ async fn an_index_that_is_damaged_is_made_anew() {
     let store = Store::open(&dirs, options()).await.unwrap();
     assert_eq!(store.get(kept.hash()).await.unwrap(), kept.bytes());
     let missing = chunk(3, 10).hash();
-    assert!(matches!(store.get(missing).await, Err(GetError::NotFound(_))));
+    assert_matches!(store.get(missing).await, Err(GetError::NotFound(_)));
     store.close().await;
 }

@@ -1,5 +1,7 @@
 //! Deterministic, single-threaded tests on simulated disks.
 
+use std::assert_matches;
+
 use super::*;
 use crate::error::{CollectError, GetError, PinError};
 use crate::pins::UploadId;
@@ -92,7 +94,7 @@ async fn chunks_are_stored_once_and_read_back() {
     let bytes = last.bytes().len() as u64;
     assert_eq!(range(0..bytes).await.unwrap(), last.bytes());
     for wrong in [0..bytes + 1, std::ops::Range { start: 9, end: 5 }, u64::MAX..u64::MAX] {
-        assert!(matches!(range(wrong).await, Err(GetError::Range { .. })));
+        assert_matches!(range(wrong).await, Err(GetError::Range { .. }));
     }
 
     let mut hashes: Vec<_> = chunks.iter().map(Chunk::hash).collect();
@@ -108,7 +110,7 @@ async fn chunks_are_stored_once_and_read_back() {
     }
     assert_eq!(listed, hashes);
     let absent = ChunkHash::from_bytes([7; 32]);
-    assert!(matches!(sim.store.get(absent).await, Err(GetError::NotFound(_))));
+    assert_matches!(sim.store.get(absent).await, Err(GetError::NotFound(_)));
 }
 
 #[tokio::test]
@@ -150,7 +152,7 @@ async fn collection_respects_grace_pins_and_the_time_of_the_pass() {
     let collected = sim.store.collect(&[hash, absent.hash(), hash], future).await.unwrap();
     assert_eq!(one(collected), (1, 0, 1));
     assert!(!sim.has(hash).await && sim.has(absent.hash()).await);
-    assert!(matches!(sim.store.get(hash).await, Err(GetError::NotFound(_))));
+    assert_matches!(sim.store.get(hash).await, Err(GetError::NotFound(_)));
     assert_eq!(sim.collect(&[hash]).await.absent, 1);
 }
 
@@ -176,12 +178,12 @@ async fn calls_are_bounded() {
     let store = open_sim(&[SimDisk::new(1, 1)], &edges, options).await.unwrap();
     let hashes: Vec<_> = (0..4).map(|n| chunk(n, 9).hash()).collect();
     let refused = store.pin(A, &hashes[..3]).await;
-    assert!(matches!(refused, Err(PinError::TooManyHashes { count: 3, .. })));
+    assert_matches!(refused, Err(PinError::TooManyHashes { count: 3, .. }));
     let refused = store.collect(&hashes[..3], 0).await;
-    assert!(matches!(refused, Err(CollectError::TooManyHashes { .. })));
+    assert_matches!(refused, Err(CollectError::TooManyHashes { .. }));
     let puts = [1, 2, 3].map(|number| (A, chunk(number, 9)));
     let refused = store.put_all(&puts).await;
-    assert!(matches!(refused, Err(PinError::TooManyHashes { .. })));
+    assert_matches!(refused, Err(PinError::TooManyHashes { .. }));
 }
 
 /// Pinning many or absent chunks does not harm other uploads, even those that outlast the grace period.
@@ -299,9 +301,9 @@ async fn damage_is_noticed_set_aside_and_repaired_by_a_put() {
         let hash = sim.put(number, 1_000).await;
         sim.disk.damage(&file_name(1), offset, 0x10);
         let error = sim.store.get(hash).await.unwrap_err();
-        assert!(matches!(error, GetError::Corrupt { .. }), "{error}");
+        assert_matches!(error, GetError::Corrupt { .. }, "{error}");
         // Now it is known, without reading.
-        assert!(matches!(sim.store.get(hash).await, Err(GetError::Corrupt { .. })));
+        assert_matches!(sim.store.get(hash).await, Err(GetError::Corrupt { .. }));
         assert!(sim.store.info(hash).await.unwrap().unwrap().is_corrupt);
         let status = sim.status().await;
         assert_eq!((status.chunks, status.corrupt_chunks), (0, 1));
@@ -322,7 +324,7 @@ async fn places_that_cannot_be_read_are_damage_and_many_make_a_disk_read_only() 
     let sim = Sim::new().await;
     let hash = sim.put(1, 1_000).await;
     sim.disk.break_sector(&file_name(1), FIRST + 100..FIRST + 200);
-    assert!(matches!(sim.store.get(hash).await, Err(GetError::Corrupt { .. })));
+    assert_matches!(sim.store.get(hash).await, Err(GetError::Corrupt { .. }));
     assert_eq!(sim.status().await.read_errors, 1);
     assert_eq!(sim.status().await.state, DiskState::Writable);
     for _ in 0..small_options().read_errors_max {
@@ -332,7 +334,7 @@ async fn places_that_cannot_be_read_are_damage_and_many_make_a_disk_read_only() 
         sim.disk.break_sector(&file_name(number), bytes - 500..bytes - 400);
         assert!(sim.store.get(hash).await.is_err());
     }
-    assert!(matches!(sim.status().await.state, DiskState::ReadOnly { .. }));
+    assert_matches!(sim.status().await.state, DiskState::ReadOnly { .. });
 }
 
 fn newest_segment(disk: &SimDisk) -> (u64, usize) {
@@ -376,7 +378,7 @@ async fn a_scrub_finds_damage_and_goes_on_where_it_was() {
     expected.sort_unstable();
     assert_eq!(corrupt, expected);
     for hash in expected {
-        assert!(matches!(sim.store.get(hash).await, Err(GetError::Corrupt { .. })));
+        assert_matches!(sim.store.get(hash).await, Err(GetError::Corrupt { .. }));
     }
     // What is known to be damaged is not found again.
     let step = sim.store.scrub_step(1 << 20).await;
@@ -398,7 +400,7 @@ async fn compaction_leaves_damage_behind_and_saves_chunks_with_damaged_headers()
     sim.disk.damage(&file_name(1), FIRST + 64 + 7, 1);
     sim.disk.damage(&file_name(1), FIRST + record + 40, 1);
     assert_eq!(sim.compact_all().await, 1);
-    assert!(matches!(sim.store.get(hashes[0]).await, Err(GetError::Corrupt { .. })));
+    assert_matches!(sim.store.get(hashes[0]).await, Err(GetError::Corrupt { .. }));
     let sim = sim.reopen(true).await;
     assert!(!sim.has(hashes[0]).await);
     for (number, hash) in [(1, hashes[1]), (2, hashes[2])] {

@@ -1,5 +1,7 @@
 //! After the first failure nothing is written, read or acknowledged.
 
+use std::assert_matches;
+
 use openraft::storage::RaftLogStorage;
 use openraft::{RaftLogReader, Vote};
 
@@ -35,10 +37,10 @@ async fn a_failed_sync_poisons_the_engine() {
         assert!(is_poisoned(&flushed.await.unwrap().unwrap_err()));
     }
     assert_eq!(disk.unsynced_batches(), writes_before + 1, "nothing is written after the failure");
-    assert!(matches!(engine.failure(), Some(LogError::Poisoned { .. })));
+    assert_matches!(engine.failure(), Some(LogError::Poisoned { .. }));
     // Who waited before and who asks afterwards are told.
-    assert!(matches!(waiting.await.unwrap(), LogError::Poisoned { .. }));
-    assert!(matches!(engine.failed().await, LogError::Poisoned { .. }));
+    assert_matches!(waiting.await.unwrap(), LogError::Poisoned { .. });
+    assert_matches!(engine.failed().await, LogError::Poisoned { .. });
 
     assert!(is_poisoned(&log.append([entry(1, 3, 1)], IOFlushed::noop()).await.unwrap_err()));
     assert!(is_poisoned(&other.save_vote(&Vote::new(1, 1)).await.unwrap_err()));

@@ -1,5 +1,6 @@
 //! One sync for all who wait, completions in order, and what does not deserve a sync of its own.
 
+use std::assert_matches;
 use std::pin::Pin;
 use std::sync::{Arc, Barrier};
 use std::task::{Context, Poll, Wake, Waker};
@@ -52,7 +53,7 @@ async fn callbacks_complete_in_the_order_of_submission() {
         let mut log = engine.group(GroupId(number % 3));
         let mut flushed = submit(&mut log, 1, [u64::from(number / 3)]).await;
         let waker = Waker::from(Arc::new(Noting { number: number as usize, order: order.clone() }));
-        assert!(matches!(Pin::new(&mut flushed).poll(&mut Context::from_waker(&waker)), Poll::Pending));
+        assert_matches!(Pin::new(&mut flushed).poll(&mut Context::from_waker(&waker)), Poll::Pending);
         waiting.push(flushed);
     }
     assert_eq!(engine.pump(), 8, "fifty operations in batches of seven");
@@ -151,8 +152,6 @@ async fn rocksdb_shares_syncs() {
     assert_eq!((stats.entries, stats.syncs), (641, 2));
     assert_eq!(stats.sync_latency.iter().sum::<u64>(), stats.syncs);
     engine.close().await.unwrap();
-    assert!(matches!(
-        engine.group(G1).append([entry(1, 20, 1)], IOFlushed::noop()).await,
-        Err(error) if error.get_ref().unwrap().downcast_ref() == Some(&crate::LogError::Closed)
-    ));
+    assert_matches!(engine.group(G1).append([entry(1, 20, 1)], IOFlushed::noop()).await,
+        Err(error) if error.get_ref().unwrap().downcast_ref() == Some(&crate::LogError::Closed));
 }

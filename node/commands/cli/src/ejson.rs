@@ -67,6 +67,8 @@ pub fn to_json(document: Document) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use bson::doc;
 
     use super::*;
@@ -76,8 +78,8 @@ mod tests {
         let text = r#"{"_id":{"$oid":"507f1f77bcf86cd799439011"},"at":{"$date":"2020-01-02T03:04:05Z"},
             "n":{"$numberLong":"9"},"i":7,"d":1.5}"#;
         let document = parse_document("document", text).unwrap();
-        assert!(matches!(document.get("_id"), Some(Bson::ObjectId(_))));
-        assert!(matches!(document.get("at"), Some(Bson::DateTime(_))));
+        assert_matches!(document.get("_id"), Some(Bson::ObjectId(_)));
+        assert_matches!(document.get("at"), Some(Bson::DateTime(_)));
         assert_eq!(document.get("n"), Some(&Bson::Int64(9)));
         assert_eq!(document.get("i"), Some(&Bson::Int32(7)));
         assert_eq!(document.get("d"), Some(&Bson::Double(1.5)));

@@ -252,6 +252,8 @@ pub fn random_id() -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[tokio::test]
@@ -279,12 +281,12 @@ mod tests {
         assert_eq!(dir.claim_log(Some(&own)).expect("known"), own);
         assert_eq!(dir.claim_new_log().expect("founding again"), own);
         let foreign = dir.claim_log(Some("another"));
-        assert!(matches!(foreign, Err(LogLost::Foreign { .. })));
+        assert_matches!(foreign, Err(LogLost::Foreign { .. }));
 
         fs::remove_dir_all(dir.consensus()).expect("wipe");
         for _ in 0..2 {
             let lost = dir.claim_log(Some(&own));
-            assert!(matches!(lost, Err(LogLost::Lost { .. })), "{lost:?}");
+            assert_matches!(lost, Err(LogLost::Lost { .. }));
         }
         // A log from before disks were named in it.
         fs::create_dir_all(dir.consensus()).expect("folder");

@@ -1,6 +1,8 @@
 //! Tests of geospatial and schema queries by end users. Hidden documents never match them, and they imply rules as
 //! other queries do.
 
+use std::assert_matches;
+
 use bson::{Document, doc};
 use yunbase_base::call::Failure;
 use yunbase_docdb_core::op::{IndexField, IndexOptions, IndexSpec, Op, OpReply};
@@ -69,7 +71,7 @@ fn owners_find_their_own_places() {
     assert_eq!(piped(&[geo_near(schema)]), [2]);
     assert_eq!(piped(&[geo_near(doc! { "_openid": "you" })]), [0; 0]);
     let change = update_all("c", near(), doc! { "$set": { "seen": true } });
-    assert!(matches!(world.run_as(&me, change), Ok(OpReply::Updated { matched: 2, .. })));
+    assert_matches!(world.run_as(&me, change), Ok(OpReply::Updated { matched: 2, .. }));
     let removed = world.run_as(&me, remove("c", near(), true));
     assert_eq!(removed, Ok(OpReply::Removed { removed: 2 }));
     assert_eq!(world.all("c").len(), 1);

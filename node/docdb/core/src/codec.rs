@@ -144,6 +144,8 @@ pub(crate) fn decode_record_as<T: DeserializeOwned>(magic: Magic, version: u8, b
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -158,9 +160,9 @@ mod tests {
         let bytes = encode(Magic::Tally, &7u32).unwrap();
         assert_eq!(decode::<u32>(Magic::Command, &bytes), Err(DecodeError::Magic { expected: 0xc1 }));
         assert_eq!(decode::<u32>(Magic::Tally, &[0xc4, 9, 0, 0, 0, 0]), Err(DecodeError::Version(9)));
-        assert!(matches!(decode::<u32>(Magic::Tally, &bytes[..5]), Err(DecodeError::Body(_))));
+        assert_matches!(decode::<u32>(Magic::Tally, &bytes[..5]), Err(DecodeError::Body(_)));
         let long = [bytes.as_slice(), &[0]].concat();
-        assert!(matches!(decode::<u32>(Magic::Tally, &long), Err(DecodeError::Body(_))));
+        assert_matches!(decode::<u32>(Magic::Tally, &long), Err(DecodeError::Body(_)));
         assert!(decode::<u32>(Magic::Tally, &[]).is_err());
         // A length that promises more than there is must not allocate it.
         let mut lying = vec![0xc4, 1];

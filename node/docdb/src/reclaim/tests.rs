@@ -1,5 +1,7 @@
 //! Deleted data leaves the disk and the path of scans. Work is counted, never timed.
 
+use std::assert_matches;
+
 use super::*;
 use crate::kv::{Direction, Store};
 use crate::rocks::RocksStore;
@@ -123,7 +125,7 @@ fn a_large_index_is_rewritten_only_when_scans_have_cost_as_much() {
         reclaim(&store, false);
         scan(&store, Family::Index, 1, Direction::Forward) == (0, 0)
     });
-    assert!(matches!(scans, Some(830..850)), "{scans:?}");
+    assert_matches!(scans, Some(830..850));
 }
 
 #[test]

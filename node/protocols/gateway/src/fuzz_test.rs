@@ -1,6 +1,7 @@
 //! Fuzz tests of the whole router. Every action returns HTTP 200 and an envelope, every REST call returns a status and an
 //! envelope, and nothing panics.
 
+use std::assert_matches;
 use std::sync::{Arc, mpsc};
 
 use axum::Router;
@@ -262,7 +263,7 @@ async fn mutated_calls_of_the_rest_are_answered() {
     let keys = ["Bearer AKIDLIMITED.SKLIMITED", &user];
     for (method, path, body) in CALLS {
         let status = rest(&app, method, &format!("{PREFIX}{path}"), keys[0], body.as_bytes().to_vec(), path).await;
-        assert!(matches!(status, 200 | 404 | 501), "{method} {path}: {status}");
+        assert_matches!(status, 200 | 404 | 501, "{method} {path}: {status}");
     }
     for seed in 0..6000 {
         let mut random = StdRng::seed_from_u64(seed);
@@ -354,6 +355,6 @@ async fn mutated_access_tokens_are_refused() {
         let key = format!("Bearer {token}");
         let uri = format!("{PREFIX}/collections/c/documents?count=true");
         let status = rest(&app, "GET", &uri, &key, Vec::new(), &format!("seed {seed}: {token}")).await;
-        assert!(matches!(status, 0 | 400 | 401), "seed {seed}: {token}: {status}");
+        assert_matches!(status, 0 | 400 | 401, "seed {seed}: {token}: {status}");
     }
 }

@@ -1,5 +1,6 @@
 //! Tests of `/v1/database/…` as apps use it: the status and EJSON object returned for each path and method.
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -114,7 +115,7 @@ async fn callers_are_told_apart_by_their_credentials() {
     let key_id = "AKIDLIMITED".to_owned();
     assert_eq!(calls[0].caller, Caller::Administrator { key_id });
     assert_eq!((calls[0].env.as_str(), calls[1].env.as_str()), ("env-2", "env-1"));
-    assert!(matches!(&calls[1].caller, Caller::User(user) if user.uid == "ann"));
+    assert_matches!(&calls[1].caller, Caller::User(user) if user.uid == "ann");
 }
 
 #[tokio::test]

@@ -1,5 +1,6 @@
 //! Tests of JSON calls to a gRPC service: both protocols, all field types, limits and rejected requests.
 
+use std::assert_matches;
 use std::pin::Pin;
 
 use axum::http::{HeaderMap, StatusCode};
@@ -207,7 +208,7 @@ async fn grpc_passes_through() {
     let mut answer = BytesMut::from(&answer[..]);
     let (_, message) = envelope::take(&mut answer, 1000).unwrap().unwrap();
     let answer = proto::Response::decode(message).unwrap();
-    assert!(matches!(answer.result, Some(response::Result::Inserted(_))));
+    assert_matches!(answer.result, Some(response::Result::Inserted(_)));
 }
 
 /// A message of the protocol, read from JSON and written again.

@@ -141,6 +141,8 @@ impl ByteStream for Download {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use futures::stream;
     use tokio::sync::Semaphore;
 
@@ -186,7 +188,7 @@ mod tests {
         let permits = permits();
         for pieces in [vec![Err(damaged())], Vec::new()] {
             let refused = Download::begin(content(pieces), 3, one(&permits), IDLE).await;
-            assert!(matches!(refused.err(), Some(StorageError::Damaged(_))));
+            assert_matches!(refused.err(), Some(StorageError::Damaged(_)));
         }
         for pieces in [vec![Ok("ab"), Err(damaged())], vec![Ok("ab")]] {
             let mut download =

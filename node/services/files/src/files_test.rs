@@ -1,5 +1,6 @@
 //! Tests that files read back as written on several nodes in one process, and a model test of garbage collection.
 
+use std::assert_matches;
 use std::collections::{BTreeMap, HashSet};
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -188,7 +189,7 @@ async fn md5_is_compared_and_sizes_are_bounded() {
     let record = files.put(&scope(), new.clone(), b"abc".as_slice()).await.expect("stored");
     assert_eq!(record.etag, hex::encode(md5));
     let wrong = files.put(&scope(), new.clone(), b"abd".as_slice()).await;
-    assert!(matches!(wrong, Err(StorageError::BadContent(_))), "{wrong:?}");
+    assert_matches!(wrong, Err(StorageError::BadContent(_)));
     new.md5 = None;
     new.bytes_max = 2;
     let large = files.put(&scope(), new, b"abc".as_slice()).await;
@@ -229,7 +230,7 @@ async fn a_deleted_file_comes_back_unless_there_is_another() {
     assert_eq!(back, first);
     assert_eq!(get(files, "a/f").await, Ok(Some(content)));
     let again = files.restore(&scope(), &first.version).await;
-    assert!(matches!(again, Err(StorageError::NotFound(_))), "{again:?}");
+    assert_matches!(again, Err(StorageError::NotFound(_)));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -293,12 +294,12 @@ async fn parts_become_a_file() {
     let mut wrong = known.clone();
     wrong[1].1 = "0".repeat(32);
     let refused = files.complete_upload(&scope(), &upload.id, &wrong, Condition::None).await;
-    assert!(matches!(refused, Err(StorageError::BadContent(_))), "{refused:?}");
+    assert_matches!(refused, Err(StorageError::BadContent(_)));
     let record = files.complete_upload(&scope(), &upload.id, &known, Condition::None).await.expect("completed");
     assert!(record.etag.ends_with("-3"), "{}", record.etag);
     assert_eq!(read(files, &record).await.as_deref(), Ok(&parts.concat()[..]));
     let gone = files.upload(&scope(), &upload.id).await;
-    assert!(matches!(gone, Err(StorageError::NoSuchUpload(_))), "{gone:?}");
+    assert_matches!(gone, Err(StorageError::NoSuchUpload(_)));
     let second = files.begin_upload(&scope(), new_file("other")).await.expect("begun");
     let copied = files.copy_part(&scope(), &second.id, 1, &record, 5..100_005).await.expect("copied");
     assert_eq!(copied.size, 100_000);
@@ -330,7 +331,7 @@ async fn an_upload_that_breaks_leaves_nothing_past_its_grace() {
     let bed = Fixture::new(3).await;
     let files = &bed.nodes[0].files;
     let broken = files.put(&scope(), new_file("f"), Breaks(noise(3_000_000, 1))).await;
-    assert!(matches!(broken, Err(StorageError::Aborted(_))), "{broken:?}");
+    assert_matches!(broken, Err(StorageError::Aborted(_)));
     assert_eq!(get(files, "f").await, Ok(None));
     let (mut deleted, mut kept) = (0, 0);
     while deleted == 0 || kept > 0 {

@@ -109,6 +109,8 @@ fn told(described: &Document) -> Option<(String, Told)> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::cluster_fixture::{Fixture, new_file, scope};
     use crate::{Condition, FilePath, FileRecord};
@@ -169,7 +171,7 @@ mod tests {
             assert_eq!(inserted, Ok(true));
         }
         let counting = files.usage(&scope).await;
-        assert!(matches!(counting, Err(StorageError::Unavailable(_))), "{counting:?}");
+        assert_matches!(counting, Err(StorageError::Unavailable(_)));
         bed.finish_builds();
         let usage = files.usage(&scope).await.expect("counted");
         assert_eq!(usage.files, held(501, 1503));

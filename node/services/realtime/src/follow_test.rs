@@ -1,5 +1,6 @@
 //! Randomized tests: after random writes, a client that applies the events has the same documents as the query returns.
 
+use std::assert_matches;
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -326,7 +327,7 @@ fn what_the_log_no_longer_holds_cannot_be_resumed_and_the_rest_can() {
     }
     replay::pass(&*bed, &limits, replays);
     let mut answer = |name: &str| answers.remove(name).unwrap().try_recv().unwrap().unwrap();
-    assert!(matches!(answer("old"), Replayed::TooOld));
+    assert_matches!(answer("old"), Replayed::TooOld);
     match answer("young") {
         Replayed::All(texts, _) => assert_eq!(texts.len(), 1),
         other => panic!("{other:?}"),

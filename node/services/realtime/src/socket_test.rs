@@ -1,5 +1,6 @@
 //! Tests of the WebSocket as clients use it, over a real connection.
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -368,11 +369,11 @@ async fn watches_close_while_the_node_is_out_of_service() {
     assert_eq!(client.close_code().await, CloseCode::Restart);
     let refused = tokio_tungstenite::connect_async(&server.url).await;
     assert!(refused.unwrap_err().to_string().contains("503"));
-    assert!(matches!(stream.recv().await, Some(Err(failure)) if failure.code == "WATCH_INTERRUPTED"));
+    assert_matches!(stream.recv().await, Some(Err(failure)) if failure.code == "WATCH_INTERRUPTED");
 
     let mut stream = open_stream().await;
     server.bed.insert(&[doc! { "_id": 1 }]);
-    assert!(matches!(stream.recv().await, Some(Ok(_))));
+    assert_matches!(stream.recv().await, Some(Ok(_)));
 
     set_out.send_replace(false);
     let mut client = Client::logged_in(&server).await;

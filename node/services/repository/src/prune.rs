@@ -266,6 +266,8 @@ impl Sweep<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::format::{Collection, encode};
     use crate::order::tests::{HOUR_MS, chains};
@@ -284,7 +286,7 @@ mod tests {
         repository.put(&batch, empty()).await.unwrap();
         let selection = Selection::Expired { before_ms: 5 * HOUR_MS, keep_last: 1 };
         let refused = prune(repository, "shop", selection, false).await;
-        assert!(matches!(refused, Err(Error::Unsafe(why)) if why.contains("16 bytes")));
+        assert_matches!(refused, Err(Error::Unsafe(why)) if why.contains("16 bytes"));
         repository.delete(&Path::from(batch)).await.unwrap();
         let pruned = prune(repository, "shop", selection, false).await;
         assert_eq!(pruned.unwrap().backups, 1);

@@ -130,6 +130,8 @@ impl Receipt {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     const PASSPHRASE: &str = "correct horse battery";
@@ -156,7 +158,7 @@ mod tests {
              010000000000000001000000000000006b010000000000000007\
              010000000000000002000000000000002f6f010000000000000009"
         );
-        assert!(matches!(file.seal("short").await, Err(Error::Invalid(_))));
+        assert_matches!(file.seal("short").await, Err(Error::Invalid(_)));
         let text = file.seal(PASSPHRASE).await.unwrap();
         let mailed = RecoveryFile::open(&text.replace('\n', "\r\n"), PASSPHRASE).await;
         assert!(mailed.unwrap() == file);
@@ -175,7 +177,7 @@ mod tests {
         }
         for (text, passphrase) in [(&text[..], "another passphrase"), (&text[..text.len() - 3], PASSPHRASE)] {
             let opened = RecoveryFile::open(text, passphrase).await;
-            assert!(matches!(opened, Err(Error::WrongPassword)));
+            assert_matches!(opened, Err(Error::WrongPassword));
         }
         for (text, reason) in [
             ("yunbase recovery file 2\n00", "format 2"),

@@ -397,6 +397,8 @@ fn decompress(compressed: &[u8]) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::format::encode;
 
@@ -405,15 +407,15 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let location = Location { address: folder.path().to_str().unwrap().to_owned(), s3_key: None };
         let absent = Repository::open(&location, "password").await;
-        assert!(matches!(absent, Err(Error::NotFound(_))));
+        assert_matches!(absent, Err(Error::NotFound(_)));
         let short = Repository::open_or_create(&location, "short").await;
-        assert!(matches!(short, Err(Error::Invalid(_))));
+        assert_matches!(short, Err(Error::Invalid(_)));
         let created = Repository::open_or_create(&location, "password").await;
         let (path, record) = ("environments/a", encode(&"plain text"));
         created.unwrap().put(path, record).await.unwrap();
 
         let wrong = Repository::open_or_create(&location, "Password").await;
-        assert!(matches!(wrong, Err(Error::WrongPassword)));
+        assert_matches!(wrong, Err(Error::WrongPassword));
         let repository = Repository::open(&location, "password").await.unwrap();
         assert_eq!(repository.get::<String>(path).await.unwrap(), "plain text");
 
@@ -425,11 +427,11 @@ mod tests {
         for (path, bytes) in [("moved", &stored[..]), (path, &flipped), (path, cut)] {
             std::fs::write(folder.path().join(path), bytes).unwrap();
             let read = repository.get::<String>(path).await;
-            assert!(matches!(read, Err(Error::Damaged { .. })), "{path}");
+            assert_matches!(read, Err(Error::Damaged { .. }), "{path}");
         }
 
         std::fs::remove_file(folder.path().join(CONFIG)).unwrap();
         let keyless = Repository::open_or_create(&location, "password").await;
-        assert!(matches!(keyless, Err(Error::Damaged { .. })));
+        assert_matches!(keyless, Err(Error::Damaged { .. }));
     }
 }

@@ -1,5 +1,6 @@
 //! Tests of deploys, serving and garbage collection on one in-process node.
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -124,7 +125,7 @@ async fn a_site_is_served_only_on_its_host_and_beside_the_api() {
     let request = fixture.request(&files).await;
     let deployed = fixture.sites.deploy(&scope(), request, "test").await;
     let warnings = deployed.unwrap().warnings;
-    assert!(matches!(&warnings[..], [only] if only.contains("`storage/a`")), "{warnings:?}");
+    assert_matches!(&warnings[..], [only] if only.contains("`storage/a`"), "{warnings:?}");
     for (path, status, text) in [
         ("/", 200, "home"),
         ("/empty.txt", 200, ""),

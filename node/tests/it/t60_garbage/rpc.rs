@@ -1,5 +1,6 @@
 //! What strangers, and clients with a key but without manners, send to the public gRPC surface.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use bson::{Bson, Document, doc};
@@ -132,8 +133,9 @@ async fn messages(caller: &Caller, rng: &mut StdRng) {
         let answer = send_raw(&caller.channel, EXECUTE, caller.signed(EXECUTE, message.clone()));
         // Most are no messages at all; the others name no environment or no operation.
         if let Err(status) = answer.await {
-            assert!(
-                matches!(status.code(), Code::Internal | Code::InvalidArgument),
+            assert_matches!(
+                status.code(),
+                Code::Internal | Code::InvalidArgument,
                 "{}: {status}",
                 hex::encode(&message)
             );
@@ -286,7 +288,7 @@ async fn nesting(caller: &Caller) {
         ];
         for op in ops {
             let result = caller.execute(Some(op)).await;
-            assert!(matches!(result, response::Result::Failure(_)), "{depth} levels of {name}: {result:?}");
+            assert_matches!(result, response::Result::Failure(_), "{depth} levels of {name}: {result:?}");
             check(result, name);
         }
     }

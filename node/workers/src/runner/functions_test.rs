@@ -1,5 +1,6 @@
 //! What functions may do, and what comes of it.
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -109,7 +110,7 @@ async fn a_result_that_is_not_json_is_told_from_a_failed_function() {
         ("large", "104857602 bytes"),
     ] {
         let reason = kit.call(&function, json!(event)).await.unwrap_err().reason;
-        assert!(matches!(&reason, Reason::BadResult(why) if why.contains(part)), "{reason}");
+        assert_matches!(&reason, Reason::BadResult(why) if why.contains(part), "{reason}");
     }
     assert_eq!(kit.value(&function, json!("nothing")).await, json!(null));
     let facts = kit.runner.facts();

@@ -1,5 +1,6 @@
 //! Who gets a worker, who waits, and when workers end.
 
+use std::assert_matches;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
@@ -56,7 +57,7 @@ async fn a_full_queue_and_a_passed_deadline_are_told_apart() {
     let mut hasty = invocation(&json!(0), "");
     hasty.deadline = Instant::now() + Duration::from_millis(50);
     let error = kit.runner.call(&function, hasty).await.unwrap_err();
-    assert!(matches!(&error.reason, Reason::NotStarted(why) if why.contains("1 calls running")));
+    assert_matches!(&error.reason, Reason::NotStarted(why) if why.contains("1 calls running"));
     assert_eq!(error.ended, None);
 
     let calls = (0..4).map(|_| kit.call(&function, json!(0)));
@@ -67,7 +68,7 @@ async fn a_full_queue_and_a_passed_deadline_are_told_apart() {
     let (answers, ()) = tokio::join!(join_all(calls), release);
     let refused: Vec<&CallError> = answers.iter().filter_map(|it| it.as_ref().err()).collect();
     assert_eq!(refused.len(), 2);
-    assert!(matches!(&refused[0].reason, Reason::Overloaded(why) if why.contains("queue limit is 2;")));
+    assert_matches!(&refused[0].reason, Reason::Overloaded(why) if why.contains("queue limit is 2;"));
     busy.await.unwrap().unwrap();
 }
 
@@ -181,7 +182,7 @@ async fn a_stopped_runner_ends_its_calls_and_leaves_no_process() {
     answer.unwrap();
     assert!(!std::path::Path::new(&format!("/proc/{process}")).exists());
     let error = kit.call(&function, json!(0)).await.unwrap_err();
-    assert!(matches!(error.reason, Reason::Unavailable(_)), "{error}");
+    assert_matches!(error.reason, Reason::Unavailable(_), "{error}");
 }
 
 #[tokio::test]
@@ -205,7 +206,7 @@ async fn a_crash_loop_is_slowed_down_until_a_call_is_survived() {
     let function = kit.function("dies", text);
     for _ in 0..=CRASHES_MAX {
         let error = kit.call(&function, json!(true)).await.unwrap_err();
-        assert!(matches!(error.reason, Reason::Exited(_)), "{error:?}");
+        assert_matches!(error.reason, Reason::Exited(_), "{error:?}");
     }
     let began = Instant::now();
     let on_probation = kit.value(&function, json!(false)).await;
@@ -254,7 +255,7 @@ async fn a_call_does_not_start_without_time_to_finish() {
     let mut late = invocation(&json!(60_000), "");
     late.deadline = Instant::now() + Duration::from_millis(1200);
     let (first, late) = tokio::join!(kit.value(&function, json!(1000)), kit.runner.call(&function, late));
-    assert!(matches!(late.unwrap_err().reason, Reason::NotStarted(_)));
+    assert_matches!(late.unwrap_err().reason, Reason::NotStarted(_));
     assert_eq!(first, process);
     assert_eq!(kit.value(&function, json!(0)).await, process);
 }
@@ -320,7 +321,7 @@ async fn a_function_at_its_capacity_sheds_only_its_own_calls_and_serves_an_urgen
         assert_eq!(["slow", "quick"].map(shed), [Some(Bottleneck::Function), None]);
         let urgent = start(kit.runner.clone().urgent(true), 0);
         assert_eq!(urgent.await.unwrap().unwrap().result, "201");
-        assert!(matches!(abandoned.await.unwrap().unwrap_err().reason, Reason::NotStarted(_)));
+        assert_matches!(abandoned.await.unwrap().unwrap_err().reason, Reason::NotStarted(_));
         for call in queued {
             call.await.unwrap().unwrap();
         }

@@ -139,6 +139,8 @@ pub fn namespaces_forbidden() -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -181,7 +183,7 @@ mod tests {
         });
         assert_eq!(protections.len(), 6);
         for protection in protections {
-            assert!(matches!(protection.state, ProtectionState::Absent { .. }));
+            assert_matches!(protection.state, ProtectionState::Absent { .. });
         }
     }
 }

@@ -161,6 +161,8 @@ pub fn next_step(target: &Placement, members: &Members) -> Option<Step> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn nodes(zones: &[&str]) -> Vec<Candidate> {
@@ -244,7 +246,7 @@ mod tests {
         members.learners = BTreeSet::new();
         assert_ne!(next_step(&patient, &members), Some(Step::AddLearner(3)));
         let step = next_step(&target, &members);
-        assert!(matches!(step, None | Some(Step::TransferLeader(_))), "{step:?}");
+        assert_matches!(step, None | Some(Step::TransferLeader(_)));
 
         // Nobody to hand over to: the only voter goes when the next one is ready.
         let alone = Members { voters: [3].into(), learners: [1, 2].into(), caught_up: [1, 2, 3].into(), leader: 3 };

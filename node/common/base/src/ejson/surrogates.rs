@@ -53,6 +53,8 @@ fn code_unit(json: &[u8], at: usize) -> Option<u32> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -60,7 +62,7 @@ mod tests {
         for text in
             ["", r#"{"a":"云😀\n\u0000\ud83d\ude00\uD83D\uDE00"}"#, r#""\\ud83d""#, r"\ud83", r"\u云云\云\ud8云\u+d80\"]
         {
-            assert!(matches!(well_formed(text), Cow::Borrowed(_)), "{text}");
+            assert_matches!(well_formed(text), Cow::Borrowed(_), "{text}");
         }
     }
 

@@ -343,6 +343,8 @@ impl Guarded {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn revision_of(records: &[(&str, &RawDocumentBuf)]) -> String {
@@ -385,8 +387,8 @@ mod tests {
     fn revisions_are_bounded_and_well_formed() {
         let (content, names) = (rawdoc! {}, (0..=RECORDS_MAX).map(|n| n.to_string()).collect::<Vec<_>>());
         let records: Vec<_> = names.iter().map(|name| (name.as_str(), &content)).collect();
-        assert!(matches!(Revision::parse(&revision_of(&records)), Some(Revision::Digest { count: 301, .. })));
-        assert!(matches!(Revision::parse(&revision_of(&records[1..])), Some(Revision::Entries(_))));
+        assert_matches!(Revision::parse(&revision_of(&records)), Some(Revision::Digest { count: 301, .. }));
+        assert_matches!(Revision::parse(&revision_of(&records[1..])), Some(Revision::Entries(_)));
         assert_eq!(Revision::parse(""), Some(Revision::Entries(Vec::new())));
         for text in ["short", "has a space", "名称名a", "0.a", "10001.a"] {
             assert_eq!(Revision::parse(text), None, "{text}");

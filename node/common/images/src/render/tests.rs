@@ -1,5 +1,6 @@
 //! Tests of the sizes, colors and limits of rendered thumbnails.
 
+use std::assert_matches;
 use std::io::Cursor;
 
 use image::codecs::jpeg::JpegEncoder;
@@ -67,10 +68,10 @@ fn steps_apply_in_order() {
         let source = file(halves.clone(), format);
         let right = render("imageMogr2/thumbnail/20x/gravity/east/crop/5x50", &source).unwrap();
         assert_eq!(right.dimensions(), (5, 10));
-        assert!(matches!(right.get_pixel(3, 5).0, [0..40, 0..40, 215..=255, 255]), "{format:?}");
+        assert_matches!(right.get_pixel(3, 5).0, [0..40, 0..40, 215..=255, 255], "{format:?}");
         let turned = render("imageView2/0/w/40|imageMogr2/rotate/90", &source).unwrap();
         assert_eq!(turned.dimensions(), (20, 40));
-        assert!(matches!(turned.get_pixel(10, 3).0, [215..=255, 0..40, 0..40, 255]), "{format:?}");
+        assert_matches!(turned.get_pixel(10, 3).0, [215..=255, 0..40, 0..40, 255], "{format:?}");
     }
 }
 

@@ -1,5 +1,6 @@
 //! Tests of request bodies: sizes, depth, and members as raw slices.
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -51,7 +52,7 @@ fn depth_counts_brackets_outside_strings() {
 
 #[test]
 fn strings_are_unescaped_only_when_needed() {
-    assert!(matches!(string_of(r#""plain""#), Some(std::borrow::Cow::Borrowed("plain"))));
+    assert_matches!(string_of(r#""plain""#), Some(std::borrow::Cow::Borrowed("plain")));
     assert_eq!(string_of(r#""a\"b""#).unwrap(), "a\"b");
     assert_eq!(string_of("12"), None);
     assert_eq!(string_of("\""), None);

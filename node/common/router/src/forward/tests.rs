@@ -1,5 +1,6 @@
 //! Forwarding between two routers, whose views of the feature level may differ.
 
+use std::assert_matches;
 use std::time::{Duration, Instant};
 
 use bson::doc;
@@ -32,10 +33,7 @@ async fn a_leader_serves_senders_at_both_levels() {
             (1..).zip([Management::RaiseLevel(level).into_op(), insert("c", &[doc! { "_id": level }])])
         {
             let written = send(level, ForwardBody::Write(op), Some(SessionSequence { session, sequence })).await;
-            assert!(
-                matches!(written, ForwardResponse::Replied(OpReply::Done | OpReply::Inserted { .. })),
-                "{written:?}"
-            );
+            assert_matches!(written, ForwardResponse::Replied(OpReply::Done | OpReply::Inserted { .. }));
         }
         let op = Request::Operations(Search { limit: 9, ..Search::default() }).into_op("c");
         let ForwardResponse::Replied(reply) =

@@ -75,6 +75,7 @@ impl Drop for Turn<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::cell::Cell;
 
     use bson::doc;
@@ -133,7 +134,7 @@ mod tests {
             let (op, before) = (update_all("c", doc! {}, doc! { "$inc": { "n": 1 } }), *applied.borrow());
             let session = SessionSequence { session, sequence };
             let attempt = runtime.write(WriteRequest { env: ENV.to_owned(), op, session, deadline }, "r1").await;
-            assert!(matches!(attempt, Attempt::Done(Ok(OpReply::Updated { modified: 1000, .. }))), "{attempt:?}");
+            assert_matches!(attempt, Attempt::Done(Ok(OpReply::Updated { modified: 1000, .. })));
             assert_eq!(*applied.borrow() - before, steps);
         }
     }

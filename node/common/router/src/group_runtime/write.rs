@@ -297,6 +297,8 @@ impl Job for Lookup {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use bson::doc;
     use yunbase_consensus::Admission;
     use yunbase_docdb_core::op::Op;
@@ -326,7 +328,7 @@ mod tests {
                 break command;
             }
         };
-        assert!(matches!(runtime.propose(first.into(), deadline).await, Attempt::Done(Ok(_))));
+        assert_matches!(runtime.propose(first.into(), deadline).await, Attempt::Done(Ok(_)));
 
         pair.near.host.set_admission(Admission::Owner);
         let mut failures = Vec::new();

@@ -1,5 +1,6 @@
 //! Tests of transactions through routers: the permissions of end users, and the ways a transaction ends.
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -146,7 +147,7 @@ async fn positional_and_pipeline_updates_work_inside() {
         (by_id, doc! { "$push": { "l": { "$each": [0], "$slice": 2 } } }),
     ] {
         let reply = own.run(update("c", filter, change)).await;
-        assert!(matches!(reply, Ok(OpReply::Updated { modified: 1, .. })), "{reply:?}");
+        assert_matches!(reply, Ok(OpReply::Updated { modified: 1, .. }));
     }
     let projected = Op::Find {
         collection: "c".into(),

@@ -1,5 +1,7 @@
 //! Tests of the syntax that the rule language accepts, and of its error messages.
 
+use std::assert_matches;
+
 use super::*;
 use crate::limits::EXPRESSION_BYTES_MAX;
 
@@ -63,7 +65,7 @@ fn and_binds_closer_than_or_and_not_closest() {
     let Kind::And(operands) = &operands[1].kind else {
         panic!("an and");
     };
-    assert!(matches!(operands[0].kind, Kind::Not(_)));
+    assert_matches!(operands[0].kind, Kind::Not(_));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Tests which index each kind of query gets, and that it then wastes nothing.
 
+use std::assert_matches;
+
 use bson::{Document, bson, doc};
 
 use super::*;
@@ -54,7 +56,7 @@ fn the_advised_indexes_remove_the_waste() {
         for fields in wanted {
             db.request_index(fields, None);
         }
-        assert!(matches!(advice(&db, &op)[..], [Advice::Building(_)]));
+        assert_matches!(advice(&db, &op)[..], [Advice::Building(_)]);
         db.finish_builds();
         assert_eq!(advice(&db, &op), [], "{indexes:?}");
     }

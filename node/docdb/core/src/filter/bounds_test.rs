@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value)]
 
+use std::assert_matches;
+
 use bson::{Bson, Document, RawBson, RawDocumentBuf, doc};
 
 use super::{Filter, FilterContext, Interval};
@@ -23,7 +25,7 @@ fn holds(intervals: &[Interval], value: impl Into<Bson>) -> bool {
 #[test]
 fn equality_is_one_point() {
     let found = constraints(&doc! { "a": 5, "b": 1 }, "a", false);
-    assert!(matches!(&found[..], [only] if only.point));
+    assert_matches!(&found[..], [only] if only.point);
     assert!(holds(&found, 5.0) && !holds(&found, 6));
     assert!(constraints(&doc! { "b": 1 }, "a", false)[0].is_all());
     assert!(holds(&constraints(&doc! { "a": Bson::Null }, "a", false), Bson::Null));
@@ -77,7 +79,7 @@ fn negations_say_nothing() {
 #[test]
 fn conditions_in_elem_match_reach_inner_paths() {
     let found = constraints(&doc! { "a": { "$elemMatch": { "b": 5, "c": 1 } } }, "a.b", true);
-    assert!(matches!(&found[..], [only] if only.point));
+    assert_matches!(&found[..], [only] if only.point);
     // An array among the elements has no field b, so it counts as null and is not indexed.
     assert!(constraints(&doc! { "a": { "$elemMatch": { "b": Bson::Null } } }, "a.b", true)[0].is_all());
 }

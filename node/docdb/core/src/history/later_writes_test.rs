@@ -1,5 +1,7 @@
 //! Tests of writes that come after a mistake or during its undo: filters, corrected counters, and busy documents.
 
+use std::assert_matches;
+
 use bson::{Bson, Document, doc};
 
 use super::tests::{Report, Shop, counting, insert, remove, undo_of, update};
@@ -53,7 +55,7 @@ fn below_level_6_an_undo_has_its_earlier_command_and_no_filter() {
     let filtered = Undo { filter: raw(&doc! { "left": 0 }), ..undo_of(1) };
     let plan = shop.plan(&filtered, &ByteBuf::new()).unwrap();
     assert!(plan.step(&filtered, tests::author(9), true).is_err());
-    assert!(matches!(plan.step(&undo_of(1), tests::author(9), true), Ok(Step::Undo { .. })));
+    assert_matches!(plan.step(&undo_of(1), tests::author(9), true), Ok(Step::Undo { .. }));
     shop.undo(&undo_of(1)).unwrap();
     assert_eq!(left(&shop), [120]);
 }

@@ -1,5 +1,7 @@
 //! Tests of moves between two databases in memory.
 
+use std::assert_matches;
+
 use bson::{Document, doc, rawdoc};
 
 use super::*;
@@ -283,7 +285,7 @@ fn the_history_is_trimmed_with_the_log() {
     assert_eq!(entries(&to, Family::Docs).len(), 1);
     relocate(&to, &from, 2);
     let read = from.database.changes_of(ENV, Position::default(), 9, 999);
-    assert!(matches!(read, Err(ChangesError::TooOld { .. })));
+    assert_matches!(read, Err(ChangesError::TooOld { .. }));
 }
 
 #[test]

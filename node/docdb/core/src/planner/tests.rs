@@ -1,5 +1,7 @@
 //! What the everyday query shapes examine, and that all candidate plans agree.
 
+use std::assert_matches;
+
 use bson::{Bson, DateTime, Document, doc};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
@@ -214,7 +216,7 @@ fn an_end_user_reads_their_own_orders_within_a_small_budget() {
     let op = find_op(find(&doc! {}, &doc! { "createdAt": -1 }, 0, Some(20))).into();
     let budget = Budget { documents_examined_max: 5, ..Budget::new(&|| false) };
     let reply = db.database.read(ENV, &Op::Guarded { op, guard: guard.into() }, &budget, 0);
-    assert!(matches!(reply, Ok(OpReply::Found { documents, .. }) if documents.len() == 5));
+    assert_matches!(reply, Ok(OpReply::Found { documents, .. }) if documents.len() == 5);
 }
 
 #[test]

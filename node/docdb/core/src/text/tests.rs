@@ -1,5 +1,7 @@
 //! Tests of the tokenizer, text searches and scores.
 
+use std::assert_matches;
+
 use bson::{Document, doc};
 
 use super::tokens::{Normalized, Tokenizer};
@@ -176,7 +178,7 @@ fn writes_use_and_maintain_the_index() {
     };
     let collection = COLLECTION.into();
     let reply = db.write(Op::Update { collection, update });
-    assert!(matches!(reply, Ok(OpReply::Updated { modified: 2, .. })));
+    assert_matches!(reply, Ok(OpReply::Updated { modified: 2, .. }));
     assert_eq!(db.explain(count_op(&search("烤鸭"))).get_i64("keysExamined").unwrap(), 0);
     assert_eq!(db.read(&count_op(&search("生煎"))), Ok(OpReply::Counted { count: 2 }));
 }

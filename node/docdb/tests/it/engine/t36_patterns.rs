@@ -2,6 +2,8 @@
 //!
 //! The texts are such that little is done of what is charged.
 
+use std::assert_matches;
+
 use bson::{Document, doc};
 use yunbase_docdb::limits::REGEX_WRITE_WORK_MAX;
 use yunbase_docdb::op::{Op, OpReply, UpdateOp};
@@ -50,7 +52,7 @@ fn a_write_to_many_takes_as_many_commands_as_its_patterns_need() {
         let before = db.log_index.load(std::sync::atomic::Ordering::Relaxed);
         let change = update(filter, doc! { "$set": { "done": true } }, true);
         let reply = db.write(change).unwrap();
-        assert!(matches!(reply, OpReply::Updated { matched: 7, modified: 7, .. }), "{reply:?}");
+        assert_matches!(reply, OpReply::Updated { matched: 7, modified: 7, .. });
         assert_eq!(db.count("c", doc! { "done": true }), 7);
         let commands = db.log_index.load(std::sync::atomic::Ordering::Relaxed) - before;
         assert!((3..=4).contains(&commands), "{commands}");

@@ -1,5 +1,7 @@
 //! The change log: every change in order with its images, readable from a position, bounded.
 
+use std::assert_matches;
+
 use bson::{Document, doc};
 use yunbase_docdb::change_log::{ChangeKind, ChangesError, Retention};
 use yunbase_docdb::manage::Management;
@@ -110,7 +112,7 @@ fn the_log_is_trimmed_early_from_level_3_and_only_as_far_as_asked() {
     assert_eq!(trim(i64::MAX), None);
     assert_eq!(kinds(&db, middle).len(), 100);
     let late = db.database.changes(Position::default(), 10, 10_000);
-    assert!(matches!(late, Err(ChangesError::TooOld { .. })));
+    assert_matches!(late, Err(ChangesError::TooOld { .. }));
 }
 
 fn image(document: Option<&bson::RawDocumentBuf>) -> Document {
@@ -125,7 +127,7 @@ fn old_changes_are_trimmed_by_age_at_the_next_write() {
     let newest = db.database.last_change().unwrap();
     db.advance_ms(2000);
     fill(&db, 50..80);
-    assert!(matches!(db.database.changes(Position::default(), 1, 1), Err(ChangesError::TooOld { .. })));
+    assert_matches!(db.database.changes(Position::default(), 1, 1), Err(ChangesError::TooOld { .. }));
     assert_eq!(kinds(&db, newest).len(), 30);
 }
 

@@ -1,5 +1,7 @@
 //! Access documents and guards, as the database sees them.
 
+use std::assert_matches;
+
 use bson::{Document, doc};
 use yunbase_docdb::op::{Op, OpReply, UpdateOp};
 use yunbase_docdb::{ErrorCode, Guard, Options, Result, SessionSequence};
@@ -77,7 +79,7 @@ fn a_guard_of_another_version_does_nothing_and_is_forgotten() {
     // The name is still free: the same request, compiled again, takes effect, and once.
     for _ in 0..2 {
         let reply = db.write_in(ENV, guarded(op.clone(), new.clone()), name).unwrap();
-        assert!(matches!(reply, OpReply::Updated { modified: 2, .. }));
+        assert_matches!(reply, OpReply::Updated { modified: 2, .. });
     }
     assert_eq!(db.find("c", doc! {}), [doc! { "_id": 1, "n": 1 }, doc! { "_id": 2, "n": 1 }]);
 }
@@ -106,7 +108,7 @@ fn a_long_write_goes_on_under_new_rules_where_it_was() {
     assert_eq!(error.code, ErrorCode::AccessChanged);
     let visible = guard(doc! { "_id": { "$lt": 700 } });
     let reply = db.write_in(ENV, guarded(op, visible), name).unwrap();
-    assert!(matches!(reply, OpReply::Updated { matched: 700, .. }), "{reply:?}");
+    assert_matches!(reply, OpReply::Updated { matched: 700, .. });
     assert_eq!(db.count("c", doc! { "n": 1 }), 700);
     assert_eq!(db.count("c", doc! { "n": 0 }), 200);
 }
@@ -144,7 +146,7 @@ fn what_is_not_visible_is_not_there_and_indexes_serve_the_rest() {
     });
     assert_eq!(plan.get_str("stage").ok(), Some("index scan"));
     let reply = db.write(guarded(many(doc! {}, doc! { "$set": { "a": 1 } }), guard.clone()));
-    assert!(matches!(reply, Ok(OpReply::Updated { matched: 10, .. })));
+    assert_matches!(reply, Ok(OpReply::Updated { matched: 10, .. }));
     let remove = Op::Remove { collection: "c".into(), filter: raw(&doc! {}), multi: true };
     let reply = db.write(guarded(remove, guard));
     assert_eq!(reply, Ok(OpReply::Removed { removed: 10 }));

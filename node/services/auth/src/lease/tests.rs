@@ -1,5 +1,6 @@
 //! Tests of the ends of leases that the system tests do not reach, and of the sharing of polls.
 
+use std::assert_matches;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use yunbase_base::call::{Call, CallFuture, Execute};
@@ -59,7 +60,7 @@ async fn one_poll_serves_a_credential_and_waits_out_a_lost_quorum() {
     assert_eq!(database.calls.load(Ordering::Relaxed), 5);
     assert!(!waiters.iter().any(|waiter| waiter.is_finished()));
     let checked = lease.check().await;
-    assert!(matches!(checked, Err(Lapse::Unknown(failure)) if failure.retry == Retry::Safe));
+    assert_matches!(checked, Err(Lapse::Unknown(failure)) if failure.retry == Retry::Safe);
 
     database.is_down.store(false, Ordering::Relaxed);
     assert_eq!(lease.check().await, Ok(()));

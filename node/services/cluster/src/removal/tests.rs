@@ -1,5 +1,6 @@
 //! Tests of the conditions under which a node can be removed.
 
+use std::assert_matches;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use yunbase_base::call::{Call, CallFuture, Execute};
@@ -85,9 +86,9 @@ fn any_node_of_a_well_cluster_may_go_and_the_last_may_not() {
         }
     }
     let last = picture(1, &[1]).check(1);
-    assert!(matches!(last, Err(RemovalError::LastNode { node: 1 })));
+    assert_matches!(last, Err(RemovalError::LastNode { node: 1 }));
     let unknown = picture(3, &[1, 2, 3]).check(7);
-    assert!(matches!(unknown, Err(RemovalError::Unknown { node: 7 })));
+    assert_matches!(unknown, Err(RemovalError::Unknown { node: 7 }));
 }
 
 #[test]
@@ -96,12 +97,12 @@ fn a_dead_node_may_go_and_a_living_one_that_its_group_needs_may_not() {
     assert!(one_down().check(2).is_ok());
     for node in [1, 3] {
         let refused = one_down().check(node);
-        assert!(matches!(refused, Err(RemovalError::WouldLoseQuorum { .. })), "{refused:?}");
+        assert_matches!(refused, Err(RemovalError::WouldLoseQuorum { .. }));
     }
     // Without a majority no change is possible, regardless of which node is to be removed.
     for node in 1..=3 {
         let refused = picture(3, &[1, 2, 3]).without(&[2, 3]).check(node);
-        assert!(matches!(refused, Err(RemovalError::WouldLoseQuorum { .. })), "{refused:?}");
+        assert_matches!(refused, Err(RemovalError::WouldLoseQuorum { .. }));
     }
 }
 
@@ -118,7 +119,7 @@ fn the_sole_voter_needs_no_learner_to_remove_one() {
 fn a_dead_node_cannot_take_over() {
     // With node 3 gone, three of four stay, and all of them have to vote.
     let refused = picture(4, &[1, 2, 3]).without(&[4]).check(3);
-    assert!(matches!(refused, Err(RemovalError::NoSubstitute { substitute: 4, .. })), "{refused:?}");
+    assert_matches!(refused, Err(RemovalError::NoSubstitute { substitute: 4, .. }));
     assert!(picture(4, &[1, 2, 3]).without(&[4]).check(4).is_ok());
 }
 
@@ -126,7 +127,7 @@ fn a_dead_node_cannot_take_over() {
 fn one_leaves_at_a_time_unless_the_other_is_dead() {
     let busy = || picture(5, &[1, 2, 3]).leaving(3);
     let refused = busy().check(5);
-    assert!(matches!(refused, Err(RemovalError::UnderWay { .. })), "{refused:?}");
+    assert_matches!(refused, Err(RemovalError::UnderWay { .. }));
     let dead = busy().without(&[5]).check(5);
     assert!(dead.is_ok(), "{dead:?}");
 }
@@ -172,7 +173,7 @@ fn a_living_node_stays_while_its_files_have_no_room_elsewhere() {
         statement.chunks = Some(ChunksReport { stored_bytes: 5 << 20, free_bytes: 1 << 20, ..ChunksReport::default() });
     }
     let refused = picture.check(4);
-    assert!(matches!(refused, Err(RemovalError::NoRoom { lacking_mib: 2, .. })), "{refused:?}");
+    assert_matches!(refused, Err(RemovalError::NoRoom { lacking_mib: 2, .. }));
     assert!(picture.without(&[4]).check(4).is_ok(), "dead");
 }
 

@@ -1,5 +1,6 @@
 //! Tests of file permissions by mode and by rule, over a database without a cluster.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -129,7 +130,7 @@ async fn rules_read_documents_of_the_environment() {
         async move { access.check(&scope(), &caller(who), Action::Read, &path, Some(&record)).await }
     };
     assert_eq!(read("chief").await, Ok(()));
-    assert!(matches!(read("me").await, Err(StorageError::DeniedByRules(_))));
+    assert_matches!(read("me").await, Err(StorageError::DeniedByRules(_)));
 }
 
 #[tokio::test]
@@ -153,7 +154,7 @@ async fn a_question_about_no_file_finds_none() {
     for action in [Action::Read, Action::Update, Action::Delete] {
         let (scope, asker) = (scope(), caller("me"));
         let asked = access.check(&scope, &asker, action, &path, None).await;
-        assert!(matches!(asked, Err(StorageError::NotFound(_))));
+        assert_matches!(asked, Err(StorageError::NotFound(_)));
     }
 }
 

@@ -152,6 +152,8 @@ fn invalid(what: &str) -> StorageError {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use futures::stream;
 
     use super::*;
@@ -221,7 +223,7 @@ mod tests {
         let text = format!("{}--XX--", part("file", "content"));
         for cut in 0..text.len() {
             let refused = parts(&text[..cut], 4).await.unwrap_err();
-            assert!(matches!(refused, StorageError::Aborted(_)), "{cut}: {refused}");
+            assert_matches!(refused, StorageError::Aborted(_), "{cut}: {refused}");
         }
     }
 
@@ -231,7 +233,7 @@ mod tests {
         for text in [part("a", &long), format!("{long}{}", part("a", "b")), format!("--XX\r\nA: {long}\r\n\r\n")] {
             for size in [100, text.len()] {
                 let refused = parts(&text, size).await.unwrap_err();
-                assert!(matches!(refused, StorageError::Invalid(_)), "{refused}");
+                assert_matches!(refused, StorageError::Invalid(_), "{refused}");
             }
         }
     }

@@ -168,6 +168,8 @@ fn from_base64(text: &str) -> StorageResult<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -177,7 +179,7 @@ mod tests {
         assert_eq!(read["a"], "图");
         assert_eq!(read[CACHE_CONTROL], "max-age=5");
         for bad in ["", "[]", r#"{"a":1}"#, r#"{":cache-control":"x"}"#] {
-            assert!(matches!(of(bad), Err(StorageError::Invalid(_))), "{bad}");
+            assert_matches!(of(bad), Err(StorageError::Invalid(_)), "{bad}");
         }
         assert!(metadata_of(None, Some("a\nb")).is_err());
         assert_eq!(metadata_of(None, None), Ok(BTreeMap::new()));

@@ -1,5 +1,6 @@
 //! Tests that each delayed call runs once and on time, on a paused clock.
 
+use std::assert_matches;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
@@ -151,7 +152,7 @@ async fn a_clock_that_is_set_back_neither_strands_a_call_nor_runs_it_early() {
 async fn a_call_follows_a_user_who_has_unlinked_wechat() {
     let bed = Fixture::new();
     let functions = Functions::new(0, |call, _| {
-        assert!(matches!(&call.caller, Caller::User(user) if user.openid == "ann"));
+        assert_matches!(&call.caller, Caller::User(user) if user.openid == "ann");
         (Behaviour::Returns, Duration::ZERO)
     });
     let user = EndUser { uid: "ann".into(), openid: "o-1".into(), login_type: LoginType::Wechat, session: "s".into() };

@@ -1,5 +1,6 @@
 //! Tests the requests that one node sends to its peers about calls.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
@@ -117,7 +118,7 @@ fn calls_and_their_outcomes_survive_the_journey() {
         assert_eq!(arrived, outcome);
     }
     let unable = ran(to_response(Ran::Unable("no Node.js".into())));
-    assert!(matches!(unable, Ran::Unable(why) if why == "no Node.js"));
+    assert_matches!(unable, Ran::Unable(why) if why == "no Node.js");
 }
 
 #[test]

@@ -155,6 +155,8 @@ fn form(arguments: &[(Cow<'_, str>, &Argument)], boundary: &str) -> Result<(Stri
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::super::methods::built_in;
     use super::*;
 
@@ -275,7 +277,7 @@ mod tests {
     fn a_json_method_refuses_files_and_values_that_are_not_json() {
         for bad in [argument("a", "1,\"b\":2", ""), argument("a", "1", "a.png")] {
             let outcome = encoded("security.msgSecCheck", &[bad]);
-            assert!(matches!(outcome, Err(Error::Argument(_))), "{outcome:?}");
+            assert_matches!(outcome, Err(Error::Argument(_)));
         }
     }
 

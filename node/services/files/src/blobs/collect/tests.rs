@@ -1,5 +1,7 @@
 //! Tests of which chunks garbage collection deletes and keeps, on several nodes in one process.
 
+use std::assert_matches;
+
 use futures::FutureExt as _;
 use yunbase_base::collections::FILES;
 
@@ -113,7 +115,7 @@ async fn a_lost_list_of_chunks_keeps_nothing_else_from_being_collected() {
     // A node that does not answer may have the list.
     bed.stop(2).await;
     let unknown = files.collector().pass().await;
-    assert!(matches!(unknown, Err(StorageError::Unavailable(_))), "{unknown:?}");
+    assert_matches!(unknown, Err(StorageError::Unavailable(_)));
     bed.restart(2, false).await;
     bed.clock.pass(GRACE + LEASE);
     assert!(bed.collect().await > 0);

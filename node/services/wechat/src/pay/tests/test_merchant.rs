@@ -1,5 +1,7 @@
 //! The test merchant as a function sees it, and its records on a node that is not for development.
 
+use std::assert_matches;
+
 use super::*;
 use crate::pay::job::Task as _;
 use crate::pay::test_merchant::notices::TestNotice;
@@ -124,7 +126,7 @@ async fn orders_follow_the_rules_of_wechat_pay() {
     }
     let none = json!({});
     assert_eq!(node.outcome("queryOrder", &none).await, "ORDERNOTEXIST");
-    assert!(matches!(node.pay(NUMBER).await, Err(Error::NotConfigured(_))));
+    assert_matches!(node.pay(NUMBER).await, Err(Error::NotConfigured(_)));
     assert_eq!(node.order(&none).await, "SUCCESS");
     assert_eq!(node.order(&json!({ "total_fee": 1 })).await, "OUT_TRADE_NO_USED");
 
@@ -177,7 +179,7 @@ async fn a_node_that_is_not_for_development_makes_and_delivers_no_test_payment()
     assert!(node.pay("unpaid").await.unwrap_err().to_string().contains("only on a development node"));
     for mch_id in ["19", "test-merchant"] {
         let refused = node.call("queryOrder", &json!({ "sub_mch_id": mch_id })).await;
-        assert!(matches!(refused, Err(Error::NotConfigured(_))));
+        assert_matches!(refused, Err(Error::NotConfigured(_)));
     }
     let [pending] = node.wechat.earliest::<TestNotice>(ENV).await.unwrap().try_into().ok().unwrap();
     assert!(pending.run(&node.wechat, ENV).await.is_err());
