@@ -128,10 +128,10 @@ impl<'a> Parsed<'a> {
             Change::Replace(_) => ChangeKind::Replace,
         };
         match after {
-            Some(after) => {
-                writer.change(kind, id, &before, &after)?;
-                Ok(Changed { modified, after: Some(after) })
-            }
+            Some(after) => Ok(match writer.change(kind, id, &before, &after)? {
+                Some(converted) => Changed { modified: converted != before, after: Some(converted) },
+                None => Changed { modified, after: Some(after) },
+            }),
             None => Ok(Changed { modified, after: Some(before) }),
         }
     }
@@ -196,10 +196,8 @@ pub(crate) fn insert(
     let mut ids = Vec::with_capacity(documents.len());
     for document in documents {
         match &held {
-            None => writer.insert(document)?,
-            held => {
-                insert_held(writer, document.clone(), held.as_ref())?;
-            }
+            None => drop(writer.insert(document)?),
+            held => drop(insert_held(writer, document.clone(), held.as_ref())?),
         }
         ids.push(wrapped_id(document)?);
     }
@@ -218,8 +216,7 @@ fn insert_held(
         document = held.guard.stamped(document, collection)?;
         held.checks.inserted(&document, collection)?;
     }
-    writer.insert(&document)?;
-    Ok(document)
+    Ok(writer.insert(&document)?.unwrap_or(document))
 }
 
 /// The document with an `_id` as its first field: its own, or the one made at the edge.

@@ -22,8 +22,6 @@ use crate::value::malformed;
 use crate::write::{Failure, Writer, encode_id, stored_document};
 use crate::{keys, mutant};
 
-/// The feature level from which writes can have [`Conditions`].
-pub const LEVEL: u32 = 6;
 /// The records of idempotent calls.
 pub const RUNS: &str = "_sys.function_runs";
 /// The timers of functions. The database reads the `due` of each.
@@ -158,7 +156,7 @@ fn store(
     match before {
         None => writer.insert(after)?,
         Some(before) => writer.change(ChangeKind::Update, id, before, after)?,
-    }
+    };
     Ok(writer.commit(state, place.log_index)?)
 }
 

@@ -300,11 +300,11 @@ fn by_collection<'t>(state: &State, env: &str, writes: &'t [WrittenDocument]) ->
 fn carry_out(writer: &mut Writer<'_, '_>, write: &WrittenDocument) -> Result<(), Failure> {
     let id = id_key(&write.id)?;
     match (writer.get(&id)?, &write.document) {
-        (None, Some(document)) => writer.insert(document),
+        (None, Some(document)) => writer.insert(document).map(drop),
         (Some(before), Some(after)) if before.as_bytes() == after.as_bytes() => Ok(()),
         (Some(before), Some(after)) => {
             let kind = if write.is_replacement { ChangeKind::Replace } else { ChangeKind::Update };
-            writer.change(kind, &id, &before, after)
+            writer.change(kind, &id, &before, after).map(drop)
         }
         (Some(before), None) => writer.remove(&id, &before),
         (None, None) => Ok(()),

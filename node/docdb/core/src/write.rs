@@ -18,6 +18,7 @@ use crate::index_entries::{self, Entries};
 use crate::kv::{Family, StorageError, StorageResult};
 use crate::limits::{COMMAND_WRITTEN_BYTES_MAX, DOCUMENT_BYTES_MAX, ID_BYTES_MAX};
 use crate::state::{State, Tally};
+use crate::validator::Accepted;
 use crate::value::{encode_value, field, malformed, type_name};
 use crate::{backlog, keys, manage, mutant};
 
@@ -107,16 +108,6 @@ impl<'a, 's> Writer<'a, 's> {
         self.written_bytes + self.automatic_bytes
     }
 
-    /// Holds a document that shall be stored to the collection's schema.
-    fn validate(&mut self, document: &RawDocument) -> Result<()> {
-        if let Some(validator) = &self.collection.validator
-            && !validator.check(&self.collection.name, document)?
-        {
-            self.warnings += 1;
-        }
-        Ok(())
-    }
-
     /// The document under this encoded `_id`.
     pub(crate) fn get(&self, id: &[u8]) -> StorageResult<Option<RawDocumentBuf>> {
         let bytes = self.draft.get(Family::Docs, &keys::document(self.collection.id, id))?;
@@ -133,8 +124,8 @@ impl<'a, 's> Writer<'a, 's> {
         self.draft.look_ahead(Family::Docs, keys.collect())
     }
 
-    /// Inserts a new document.
-    pub(crate) fn insert(&mut self, document: &RawDocument) -> Result<(), Failure> {
+    /// Inserts a new document. Returns what was stored instead, if the schema converted its numbers.
+    pub(crate) fn insert(&mut self, document: &RawDocument) -> Result<Option<RawDocumentBuf>, Failure> {
         check_size(document)?;
         let id = encoded_id(document)?;
         let key = keys::document(self.collection.id, &id);
@@ -147,33 +138,41 @@ impl<'a, 's> Writer<'a, 's> {
                 ),
             )));
         }
-        self.validate(document)?;
+        let Accepted { converted, is_warned } = validate(&self.collection, document)?;
+        let document = converted.as_deref().unwrap_or(document);
+        self.warnings += u64::from(is_warned);
         self.change_entries(&id, None, Some(document))?;
         self.draft.put(Family::Docs, key, document.as_bytes().to_vec());
         self.tally.total += self.share(&id, document)?;
         self.tally.documents += 1;
         self.tally.bytes += document.as_bytes().len() as u64;
         self.log(ChangeKind::Insert, &id, None, Some(document))?;
-        Ok(())
+        Ok(converted)
     }
 
-    /// Puts `after` in the place of `before`, which has this encoded `_id`.
+    /// Puts `after` in the place of `before`, which has this encoded `_id`. Returns what it became, if the schema converted its
+    /// numbers. If that is `before`, nothing is written.
     pub(crate) fn change(
         &mut self,
         kind: ChangeKind,
         id: &[u8],
         before: &RawDocument,
         after: &RawDocument,
-    ) -> Result<(), Failure> {
+    ) -> Result<Option<RawDocumentBuf>, Failure> {
         check_replacement(id, after)?;
-        self.validate(after)?;
+        let Accepted { converted, is_warned } = validate(&self.collection, after)?;
+        if converted.as_deref() == Some(before) {
+            return Ok(converted);
+        }
+        let after = converted.as_deref().unwrap_or(after);
+        self.warnings += u64::from(is_warned);
         self.change_entries(id, Some(before), Some(after))?;
         self.draft.put(Family::Docs, keys::document(self.collection.id, id), after.as_bytes().to_vec());
         self.tally.total += self.share(id, after)? - self.share(id, before)?;
         self.tally.bytes =
             self.tally.bytes.saturating_sub(before.as_bytes().len() as u64) + after.as_bytes().len() as u64;
         self.log(kind, id, Some(before), Some(after))?;
-        Ok(())
+        Ok(converted)
     }
 
     /// Removes `before`, which has this encoded `_id`.
@@ -391,6 +390,18 @@ pub(crate) fn check_replacement(id: &[u8], after: &RawDocument) -> Result<()> {
         return Err(Error::invalid("the _id of a document cannot be changed; omit it"));
     }
     Ok(())
+}
+
+/// Checks a document against the schema of its collection.
+pub(crate) fn validate(collection: &Collection, document: &RawDocument) -> Result<Accepted> {
+    let Some(validator) = &collection.validator else {
+        return Ok(Accepted::default());
+    };
+    let accepted = validator.check(&collection.name, document)?;
+    if let Some(converted) = &accepted.converted {
+        check_size(converted)?;
+    }
+    Ok(accepted)
 }
 
 pub(crate) fn duplicate_key(collection: &Collection, index: &Index) -> Error {

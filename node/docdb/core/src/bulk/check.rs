@@ -22,7 +22,7 @@ use crate::keys;
 use crate::kv::{Family, View};
 use crate::limits::{PLANNED_IDS_MAX, STEP_BYTES_MAX, STEP_DOCUMENTS_MAX};
 use crate::read::Snapshot;
-use crate::write::{check_replacement, duplicate_key, stored_document};
+use crate::write::{check_replacement, duplicate_key, stored_document, validate};
 use crate::write_plan::Held;
 
 /// Changes of unique keys that a check follows, in about 17 MiB. Beyond that, only the write itself finds a duplicate.
@@ -106,7 +106,13 @@ impl Check {
                 // A step ends before a document that it has no budget left for, so each may use that of a whole command.
                 let scope = WorkScope::of_command(0);
                 if parsed.filter.matches(&before).map_err(refused)? {
-                    let effect = parsed.permitted_effect(&before).map_err(refused)?;
+                    let mut effect = parsed.permitted_effect(&before).map_err(refused)?;
+                    if let Some(after) = &effect.after {
+                        check_replacement(id, after).map_err(refused)?;
+                        if let Some(converted) = validate(collection, after).map_err(refused)?.converted {
+                            effect = (converted != before).then_some(converted).into();
+                        }
+                    }
                     let after = effect.after.as_deref();
                     if let Some(after) = after {
                         self.replacement(snapshot.view, collection, id, (&before, after)).map_err(refused)?;
@@ -134,7 +140,7 @@ impl Check {
         }
     }
 
-    /// Refuses what the collection would not store in place of `before`.
+    /// Refuses what the indexes would not take in place of `before`.
     fn replacement(
         &mut self,
         view: &dyn View,
@@ -142,10 +148,6 @@ impl Check {
         id: &[u8],
         (before, after): (&RawDocument, &RawDocument),
     ) -> Result<()> {
-        check_replacement(id, after)?;
-        if let Some(validator) = &collection.validator {
-            validator.check(&collection.name, after)?;
-        }
         let indexes = collection.indexes.iter().zip(collection.index_paths.iter());
         for (index, paths) in indexes.filter(|(index, _)| index.is_maintained() && !index.is_automatic()) {
             let new = index_entries::of_document(index, paths, after, id)?;

@@ -4,6 +4,8 @@
 //! Serves `$jsonSchema` in filters and the validation of collections. The answer names the field, so that who
 //! is refused knows what to correct.
 
+mod numbers;
+
 use bson::spec::ElementType;
 use bson::{RawArray, RawBson, RawBsonRef, RawDocument};
 

@@ -24,9 +24,6 @@ use crate::state::State;
 use crate::transaction::fingerprint;
 use crate::write::{Failure, Writer};
 
-/// The feature level from which the apply tests the filter again, and looks for corrections of counters since the plan.
-pub(super) const CHECKED_LEVEL: u32 = 6;
-
 /// Documents by what an undo does with them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
@@ -74,7 +71,7 @@ pub(super) struct How<'a> {
     pub(super) fields: &'a [String],
     pub(super) resolutions: &'a Resolutions,
     pub(super) runs_triggers: bool,
-    /// The filter and the basis of the plan, from [`CHECKED_LEVEL`].
+    /// The filter and the basis of the plan. `None` for [`Step::Undo`](super::Step::Undo).
     pub(super) checks: Option<(&'a RawDocument, &'a Basis)>,
 }
 
@@ -206,7 +203,7 @@ fn revert(
     };
     let write = Counts::kind_of(current.as_deref(), result.as_deref());
     match (&current, &result) {
-        (None, Some(after)) => writer.insert(after)?,
+        (None, Some(after)) => drop(writer.insert(after)?),
         (Some(before), None) => writer.remove(id, before)?,
         (Some(before), Some(after)) if write.is_some() => {
             writer.change(ChangeKind::Update, id, before, after)?;

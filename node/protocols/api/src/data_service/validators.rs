@@ -2,8 +2,9 @@
 //!
 //! The check is a read before the change, so apply never scans. Restores and imports of archives do not come this way.
 
-use bson::{Bson, RawDocument, rawdoc};
+use bson::{Bson, Document, RawDocument, doc, rawdoc};
 use yunbase_base::call::{Call, Execute, Failure, ReadLevel, malformed};
+use yunbase_base::system_store::raw;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 
 use super::bulk::invalid;
@@ -26,7 +27,12 @@ pub(super) async fn check(
     if described.iter().all(|one| one.get_document("validator").is_ok_and(|stored| *stored == *wanted)) {
         return Ok(());
     }
-    let filter = rawdoc! { "$nor": [{ "$jsonSchema": schema.to_owned() }] };
+    let exact = Document::try_from(schema).map_err(malformed)?;
+    let mut widened = Bson::Document(exact.clone());
+    widen_number_types(&mut widened);
+    let mut accepted = vec![doc! { "$jsonSchema": exact }, doc! { "$jsonSchema": widened }];
+    accepted.dedup();
+    let filter = raw(&doc! { "$nor": accepted })?;
     let OpReply::Counted { count: count @ 1.. } =
         read(Op::Count { collection: name(), filter: filter.clone() }).await?
     else {
@@ -43,6 +49,30 @@ pub(super) async fn check(
         "the schema is violated by {count} of the documents in collection '{collection}', beginning with {}; correct them, or use the level `warn`",
         ids.join(", ")
     )))
+}
+
+/// Lets each `double` and `long` of a schema match whole numbers of any type. The next write converts them, and until then a
+/// JavaScript client has no way to.
+fn widen_number_types(value: &mut Bson) {
+    match value {
+        Bson::Array(schemas) => schemas.iter_mut().for_each(widen_number_types),
+        Bson::Document(schema) => {
+            schema.iter_mut().for_each(|(_, inner)| widen_number_types(inner));
+            let mut types = match schema.get("bsonType") {
+                Some(Bson::Array(types)) => types.clone(),
+                other => Vec::from_iter(other.cloned()),
+            };
+            let [has_double, has_long] = ["double", "long"].map(|name| types.contains(&name.into()));
+            if has_double || has_long {
+                types.extend(["int", "long", "double"].map(Bson::from));
+                schema.insert("bsonType", types);
+            }
+            if has_long && !has_double && !schema.contains_key("multipleOf") {
+                schema.insert("multipleOf", 1);
+            }
+        }
+        _ => {}
+    }
 }
 
 #[cfg(test)]
@@ -86,6 +116,13 @@ mod tests {
             "{refusal}"
         );
         assert_eq!(checked(&rawdoc! { "properties": { "price": { "minimum": 1 } } }).await, Ok(()));
+        for (name, is_accepted) in [("double", true), ("long", true), ("string", false)] {
+            let typed = rawdoc! { "properties": { "price": { "bsonType": name } } };
+            assert_eq!(checked(&typed).await.is_ok(), is_accepted, "{name}");
+        }
+        run(Op::Insert { collection: "c".into(), documents: vec![rawdoc! { "_id": 8, "price": 9.5 }] }).await;
+        let whole = checked(&rawdoc! { "properties": { "price": { "bsonType": "long" } } }).await.unwrap_err();
+        assert!(whole.contains("beginning with 8;"), "{whole}");
         for (level, is_accepted) in [(ValidationLevel::Warn, false), (ValidationLevel::Strict, true)] {
             run(Op::SetValidator { collection: "c".into(), schema: priced.clone(), level }).await;
             assert_eq!(checked(&priced).await.is_ok(), is_accepted);
