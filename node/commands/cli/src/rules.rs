@@ -273,9 +273,9 @@ pub fn is_copy_of(copied: &Value, rule: &Value) -> bool {
     rule.is_object() && copy_from_vendor(rule).is_ok_and(|(rule, _)| rule == *copied)
 }
 
-/// Parses an access document, with a usage error if it is invalid.
+/// Parses an access document that is about to be set, with a usage error if it is invalid.
 pub fn parse_rules(access: &Document) -> Result<Rules, CliError> {
-    Rules::parse(&raw("the rules", access)?).map_err(|error| CliError::usage(error.to_string()))
+    Rules::parse_new(&raw("the rules", access)?).map_err(|error| CliError::usage(error.to_string()))
 }
 
 fn raw(name: &str, document: &Document) -> Result<RawDocumentBuf, CliError> {
@@ -300,17 +300,16 @@ impl TrialArgs {
             text.as_ref().map(|text| raw(name, &ejson::parse_document(name, text)?)).transpose()
         };
         let client = target.connect().await?;
-        let access = match &self.rule {
-            Some(rule) => {
-                doc! { "mode": "CUSTOM", "rule": ejson::parse_document("--rule", rule)? }
-            }
-            None => access_of(&client, &self.collection).await?,
+        let rules = match &self.rule {
+            Some(rule) => parse_rules(&doc! { "mode": "CUSTOM", "rule": ejson::parse_document("--rule", rule)? })?,
+            None => Rules::parse(&raw("the rules", &access_of(&client, &self.collection).await?)?)
+                .map_err(|error| CliError::usage(error.to_string()))?,
         };
         let now_ms = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .map_or(0, |elapsed| i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX));
         Ok(Attempt {
-            rules: parse_rules(&access)?,
+            rules,
             user: EndUser {
                 uid: self.uid.clone().unwrap_or_else(|| self.openid.clone()),
                 openid: self.openid.clone(),

@@ -80,7 +80,7 @@ impl Admission for Enforcer {
 
 impl ModelAdmission for Enforcer {
     fn check_rule(&self, rule: &str) -> Result<(), String> {
-        invoke::compile(rule).map(drop)
+        invoke::check_new(rule)
     }
 
     fn check_user<'a>(&'a self, call: &'a FunctionCall, rule: &'a str) -> BoxFuture<'a, Result<(), Failure>> {

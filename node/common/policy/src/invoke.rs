@@ -34,6 +34,12 @@ pub(crate) fn compile(rule: &str) -> Result<Rules, String> {
     Rules::parse(&access).map_err(|error| error.to_string())
 }
 
+/// Refuses an invoke rule that may not be set.
+pub(crate) fn check_new(rule: &str) -> Result<(), String> {
+    Expression::parse_new(rule).map_err(|error| error.to_string())?;
+    compile(rule).map(drop)
+}
+
 pub(crate) fn scope_of(call: &FunctionCall) -> Scope {
     Scope { env: call.env.clone(), request_id: call.request_id.clone() }
 }

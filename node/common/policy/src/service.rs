@@ -10,7 +10,7 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, FIRST_LEVEL, LevelRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::policy::names::{COMPATIBILITY, TIMERS, WITHOUT_RULES};
+use yunbase_base::policy::names::COMPATIBILITY;
 use yunbase_base::policy::{
     INVOKE_PREFIX, Kind, POLICIES, Policy, PolicyRecord, Preset, SETTINGS, callers, compatibility, kind_of,
 };
@@ -46,15 +46,9 @@ impl PolicyService {
 
     /// Refuses a project that needs a later release than the cluster has been finalized to.
     async fn check_compatibility(&self, request: &UpdatePolicyRequest) -> Result<(), Failure> {
-        for one in &request.set {
+        for one in request.set.iter().filter(|one| one.name == COMPATIBILITY) {
             let (name, value) = (one.name.as_str(), one.value.as_str());
-            let release = match name {
-                COMPATIBILITY => value,
-                // Older nodes would run the timers, and admit users.
-                TIMERS | WITHOUT_RULES => "0.7",
-                _ => continue,
-            };
-            let needed = compatibility::level_of(release).map_err(invalid)?;
+            let needed = compatibility::level_of(value).map_err(invalid)?;
             let kept = self.store.kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL).await?;
             let level = kept.map_or(FIRST_LEVEL, |kept| kept.record.level);
             if level < needed {
@@ -111,7 +105,7 @@ fn changed(mut policy: Policy, request: &UpdatePolicyRequest) -> Result<Policy, 
     for proto::PolicyOverride { name, value } in &request.set {
         policy.set(name, value)?;
         if kind_of(name)? == Kind::Rule {
-            invoke::compile(value).map_err(|reason| format!("rule `{name}`: {reason}"))?;
+            invoke::check_new(value).map_err(|reason| format!("rule `{name}`: {reason}"))?;
         }
     }
     Ok(policy)
@@ -158,7 +152,6 @@ fn described(policy: &Policy) -> proto::Policy {
     proto::Policy { preset: policy.preset.as_str().to_owned(), settings: fixed.chain(lists).chain(functions).collect() }
 }
 
-#[tonic::async_trait]
 impl Policies for PolicyService {
     async fn get_policy(&self, request: Request<GetPolicyRequest>) -> Result<Response<proto::Policy>, Status> {
         let env = &request.get_ref().env;

@@ -147,6 +147,9 @@ async fn an_invoke_rule_can_read_documents_but_has_no_document_of_its_own() {
     let other = node.call(user("bob"), Source::Call, "report").await;
     assert_refused(other, "PERMISSION_DENIED", "invoke.report");
     assert!(invoke::compile("false").is_ok());
+    let of_the_vendor = "auth.loginType != 'WECHAT_OPEN'";
+    assert!(invoke::check_new(of_the_vendor).unwrap_err().ends_with("use 'WECHAT'"));
+    assert!(invoke::compile(of_the_vendor).is_ok(), "a stored rule still applies");
     for wrong in ["doc.a == 1", "request.data.a == 1", "auth.uid = 1"] {
         assert!(invoke::compile(wrong).is_err(), "{wrong}");
     }

@@ -27,7 +27,7 @@ use crate::fold::{Changes, Data, Fetched};
 use crate::implies::Facts;
 use crate::owner::{OWNER, check_update_for, fill_in, owned};
 use crate::pipeline;
-use crate::refusal::{denied, denied_by_rules, never_allowed};
+use crate::refusal::{DENIED, denied, denied_by_rules, never_allowed};
 
 /// Reads documents for `get()` in rules: in the same environment, linearizably, with the node's own rights.
 pub trait Documents: Send + Sync {
@@ -98,8 +98,14 @@ pub async fn enforce(
     documents: &dyn Collections,
 ) -> Result<Op, Failure> {
     let (action, collection) = subject_of(&op)?;
-    let mut judge =
-        Judge { collection: collection.to_owned(), asker, rules: in_force.rules, documents, fetched: Fetched::new() };
+    let mut judge = Judge {
+        collection: collection.to_owned(),
+        asker,
+        rules: in_force.rules,
+        documents,
+        fetched: Fetched::new(),
+        stored: None,
+    };
     let mut guard = Guard { access_version: in_force.version, ..Guard::default() };
     let mut joined = Vec::new();
     let op = match op {
@@ -179,6 +185,8 @@ struct Judge<'a> {
     rules: &'a Rules,
     documents: &'a dyn Collections,
     fetched: Fetched,
+    /// The document whose `_id` the query has, once it has been looked up.
+    stored: Option<Option<RawDocumentBuf>>,
 }
 
 impl<'a> Judge<'a> {
@@ -242,6 +250,7 @@ impl<'a> Judge<'a> {
                 rules: &rules,
                 documents: self.documents,
                 fetched: std::mem::take(&mut self.fetched),
+                stored: None,
             };
             let query = Query::default();
             let (condition, source) = judge.condition(Action::Read, &query, Data::Nothing).await?;
@@ -316,49 +325,48 @@ impl<'a> Judge<'a> {
     }
 
     async fn update(&mut self, update: UpdateOp, guard: &mut Guard) -> Result<UpdateOp, Failure> {
-        let filter = fill_in(&update.filter, self.asker.user)?;
+        let update = UpdateOp { filter: fill_in(&update.filter, self.asker.user)?, ..update };
         if !update.replace {
-            check_update_for(&update.update, &filter)?;
+            check_update_for(&update.update, &update.filter)?;
         }
         let changes = if update.replace { Changes::default() } else { changes_of(&update.update)? };
         let data = if update.replace { Data::Replacement(&update.update) } else { Data::Update(&changes) };
         guard.keep = vec![OWNER.to_owned()];
         if update.upsert {
-            self.upsert(&filter, &update, data, guard).await?;
+            self.upsert(&update, data, guard).await?;
         } else {
-            let condition = self.narrow(Action::Update, &filter, data, guard).await?;
-            guard.after = self.after_update(&condition, &filter, data).await?;
+            let condition = self.narrow(Action::Update, &update.filter, data, guard).await?;
+            guard.after = self.after_update(&condition, &update, data).await?;
         }
-        Ok(UpdateOp { filter, ..update })
+        Ok(update)
     }
 
     /// The filter that an updated document must match. `before` is the condition of the `update` rule.
     async fn after_update(
         &mut self,
         before: &Condition,
-        filter: &RawDocument,
+        update: &UpdateOp,
         data: Data<'_>,
     ) -> Result<RawDocumentBuf, Failure> {
-        let after = match self.rules.after_update().filter(|_| *before != Condition::Never) {
-            None => return to_raw(&before.to_filter()),
-            Some(Permission::When(expression)) => {
-                self.evaluate(AFTER_UPDATE, expression, Known::Query(&facts_of(filter)?), data).await?
+        let (rule, permission) = match self.rules.after_update() {
+            Some(permission) => (AFTER_UPDATE, permission),
+            None => (Action::Update.as_str(), self.rules.permission(Action::Update)),
+        };
+        let after = match permission {
+            _ if *before == Condition::Never => Condition::Never,
+            Permission::When(expression) => {
+                self.evaluate(rule, expression, Known::Written(&facts_of(&update.filter)?, update), data).await?
             }
-            Some(permission) => Condition::constant(permission == Permission::Everyone),
+            Permission::Owner => owner(self.asker.user),
+            permission => Condition::constant(permission == Permission::Everyone),
         };
         to_raw(&after.to_filter())
     }
 
     /// An upsert is an update where something matches and a creation where nothing does; each part may be
     /// forbidden by itself.
-    async fn upsert(
-        &mut self,
-        filter: &RawDocument,
-        update: &UpdateOp,
-        data: Data<'_>,
-        guard: &mut Guard,
-    ) -> Result<(), Failure> {
-        let query = facts_of(filter)?;
+    async fn upsert(&mut self, update: &UpdateOp, data: Data<'_>, guard: &mut Guard) -> Result<(), Failure> {
+        let query = facts_of(&update.filter)?;
         let may_create = self.rules.permission_of(Action::Create, self.asker.user) != Permission::Nobody;
         let changed = match self.condition(Action::Update, &query, data).await {
             Ok((condition, source)) => {
@@ -373,14 +381,22 @@ impl<'a> Judge<'a> {
             Err(_) if may_create && self.rules.permission_of(Action::Update, self.asker.user) == Permission::Nobody => {
                 Condition::Never
             }
+            // The rule needs a field of a document that does not exist, so this can only be a creation.
+            Err(failure) if may_create && failure.code == DENIED && matches!(self.stored, Some(None)) => {
+                Condition::Never
+            }
             Err(refused) => return Err(refused),
         };
         let created = match self.rules.permission_of(Action::Create, self.asker.user) {
             Permission::Nobody => Condition::Never,
-            Permission::When(_) => match inserted_by(filter, update, self.asker) {
+            Permission::When(expression) => match inserted_by(update, self.asker) {
                 Some(document) => {
-                    let data = Data::Document(&document);
-                    self.condition(Action::Create, &query, data).await?.0
+                    let known = Known::Written(&query, update);
+                    match self.evaluate(Action::Create.as_str(), expression, known, Data::Document(&document)).await {
+                        // An update of a stored document need not have the fields that a new one needs.
+                        Err(failure) if failure.code == DENIED && changed != Condition::Never => Condition::Never,
+                        outcome => outcome?,
+                    }
                 }
                 None => Condition::Never,
             },
@@ -395,7 +411,7 @@ impl<'a> Judge<'a> {
                 _ => self.closed(Action::Update),
             });
         }
-        guard.after = self.after_update(&changed, filter, data).await?;
+        guard.after = self.after_update(&changed, update, data).await?;
         let changed = to_raw(&changed.to_filter())?;
         // Somebody else's document under the `_id` is a refusal, not an `_id` that is taken.
         if query.is_id_alone {
@@ -437,7 +453,10 @@ impl<'a> Judge<'a> {
 /// What an expression is evaluated on.
 #[derive(Clone, Copy)]
 enum Known<'k> {
+    /// The matches of a query.
     Query(&'k Query),
+    /// What an update makes of the matches of its query.
+    Written(&'k Query, &'k UpdateOp),
     Document(&'k RawDocument),
 }
 
@@ -448,8 +467,8 @@ fn owner(user: &EndUser) -> Condition {
 
 /// What an upsert inserts where nothing matches: made of its query and its update, as the database makes it. `None`: that
 /// cannot be a document of this user.
-fn inserted_by(filter: &RawDocument, update: &UpdateOp, asker: Principal<'_>) -> Option<RawDocumentBuf> {
-    let now_ms = asker.now_ms;
+fn inserted_by(update: &UpdateOp, asker: Principal<'_>) -> Option<RawDocumentBuf> {
+    let (filter, now_ms) = (&*update.filter, asker.now_ms);
     let seed = Filter::parse(filter, &FilterContext { now_ms }).ok()?;
     let seed = RawDocumentBuf::try_from(&seed.equality_document().ok()?).ok()?;
     let document = if update.replace {

@@ -68,13 +68,13 @@ pub struct Changes {
 
 impl Changes {
     /// One of the other paths that is `path`, in it or around it.
-    fn other_at(&self, path: &[String]) -> Option<&String> {
+    pub(crate) fn other_at(&self, path: &[String]) -> Option<&String> {
         let meets = |other: &&String| other.split('.').zip(path).all(|(part, of)| part == of || part.starts_with('$'));
         self.others.iter().find(meets)
     }
 
     /// Whether it sets `path`, or a value around it.
-    fn replaces(&self, path: &[String]) -> bool {
+    pub(crate) fn replaces(&self, path: &[String]) -> bool {
         self.replaced.iter().any(|replaced| {
             let mut parts = path.iter();
             replaced.split('.').all(|part| parts.next().is_some_and(|of| part == of))

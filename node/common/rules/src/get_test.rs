@@ -4,7 +4,9 @@ use bson::{Bson, Document, doc};
 
 use crate::limits::REQUEST_GETS_MAX;
 use crate::refusal::DENIED;
-use crate::testing::{World, find, found, insert, update, update_all, user};
+use crate::testing::{NOW_MS, World, find, found, insert, raw, set, update, update_all, upsert, user};
+use crate::trial::{self, Trial};
+use crate::{Action, Principal, Rules};
 
 fn world(rule: Document) -> World {
     let world = World::with(
@@ -81,6 +83,79 @@ fn an_update_cannot_lead_the_rule_to_another_document() {
     world.run_as(&me, update("posts", doc! { "_id": "p1" }, doc! { "$set": { "text": "x" } })).expect("updated");
 }
 
+const OWNS_LIST: &str = "get(`database.lists.${doc.list}`).owner == auth.openid";
+
+/// Ann owns the lists `home`, `work`, 1 and 2, and Bob the lists `bobs` and 3. The task `t` is in `list`.
+fn tasks(access: &Document, list: impl Into<Bson>) -> World {
+    let world = World::with("tasks", access, &[doc! { "_id": "t", "list": list.into() }]);
+    let owners = [("home", "ann"), ("work", "ann"), ("1", "ann"), ("2", "ann"), ("bobs", "bob"), ("3", "bob")];
+    world.add("lists", &doc! { "mode": "ADMINONLY" }, &owners.map(|(id, owner)| doc! { "_id": id, "owner": owner }));
+    world
+}
+
+#[test]
+fn a_get_looks_up_the_value_of_the_updated_document_as_a_trial_does() {
+    let ann = user("ann");
+    for rule in [doc! { "write": OWNS_LIST }, doc! { "write": OWNS_LIST, "afterUpdate": OWNS_LIST }] {
+        let access = doc! { "mode": "CUSTOM", "rule": rule };
+        let rules = Rules::parse(&raw(&access)).expect("rules");
+        for (from, to, is_allowed) in
+            [("home", "work", true), ("home", "bobs", false), ("bobs", "home", false), ("home", "none", false)]
+        {
+            let (before, after) = (raw(&doc! { "_id": "t", "list": from }), raw(&doc! { "_id": "t", "list": to }));
+            let tried = Trial { action: Action::Update, before: Some(&before), after: Some(&after), data: None };
+            let (asker, world) = (Principal { user: &ann, now_ms: NOW_MS }, tasks(&access, from));
+            let verdict = futures::executor::block_on(trial::test(&rules, asker, tried, &world)).expect("a verdict");
+            assert_eq!(verdict.allowed, is_allowed);
+
+            let (by_id, change) = (doc! { "_id": "t" }, doc! { "$set": { "list": to } });
+            for op in [
+                update("tasks", &by_id, &change),
+                update("tasks", doc! { "_id": "t", "list": from }, &change),
+                upsert("tasks", &by_id, &change),
+                set("tasks", &by_id, doc! { "list": to }),
+                update_all("tasks", doc! { "list": from }, &change),
+                update_all("tasks", doc! { "list": { "$in": [from, "work"] } }, &change),
+            ] {
+                let world = tasks(&access, from);
+                let outcome = world.run_as(&ann, op.clone());
+                assert_eq!(
+                    outcome.err().map(|failure| failure.code == DENIED),
+                    (!is_allowed).then_some(true),
+                    "{op:?}"
+                );
+                let list = if is_allowed { to } else { from };
+                assert_eq!(world.all("tasks")[0].get_str("list").expect("a list"), list, "{op:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_get_looks_up_the_result_of_an_operator() {
+    let world = tasks(&doc! { "mode": "CUSTOM", "rule": { "write": OWNS_LIST } }, 1);
+    let run = |change: Document| world.run_as(&user("ann"), update("tasks", doc! { "_id": "t" }, change));
+    run(doc! { "$inc": { "list": 1 } }).expect("updated");
+    for change in [doc! { "$inc": { "list": 1 } }, doc! { "$unset": { "list": "" } }] {
+        assert_eq!(run(change).expect_err("refused").code, DENIED);
+    }
+    assert_eq!(world.all("tasks"), [doc! { "_id": "t", "list": 2 }]);
+}
+
+#[test]
+fn a_get_looks_up_the_value_of_a_document_that_a_set_creates() {
+    let world = tasks(&doc! { "mode": "CUSTOM", "rule": { "write": OWNS_LIST } }, "home");
+    let create =
+        |id: &str, list: &str| world.run_as(&user("ann"), set("tasks", doc! { "_id": id }, doc! { "list": list }));
+    assert_eq!(create("u", "bobs").expect_err("refused").code, DENIED);
+    create("v", "work").expect("created");
+    assert_eq!(world.all("tasks")[1..], [doc! { "_id": "v", "list": "work", "_openid": "ann" }]);
+    let finish =
+        |id: &str| world.run_as(&user("ann"), upsert("tasks", doc! { "_id": id }, doc! { "$set": { "done": true } }));
+    finish("v").expect("updated");
+    assert_eq!(finish("w").expect_err("refused").code, DENIED);
+}
+
 #[test]
 fn a_request_reads_a_bounded_number_of_documents() {
     let world = world(doc! { "create": "get(`database.rooms.${doc.room}`) == null" });
@@ -106,7 +181,7 @@ fn values_that_make_no_path_are_refused() {
     world
         .run(yunbase_docdb_core::op::Op::SetAccess {
             collection: "posts".into(),
-            access: crate::testing::raw(&doc! { "mode": "CUSTOM", "rule": rule }),
+            access: raw(&doc! { "mode": "CUSTOM", "rule": rule }),
         })
         .expect("set");
     let document = doc! { "_id": "n", "room": "_sys" };

@@ -16,7 +16,7 @@
 //! | modules | purpose |
 //! |---|---|
 //! | `access` | a collection's access document: modes and rules |
-//! | `token`, `parse`, `ast`, `pattern` | the rule language |
+//! | `token`, `parse`, `ast`, `pattern`, `login_types` | the rule language |
 //! | `fold`, `fields`, `condition`, `implies` | evaluation to a filter; whether a query stays within a rule |
 //! | `enforce`, `pipeline`, `owner` | turning a user's operation into a guarded one; `_openid` |
 //! | `trial`, `denials`, `cache` | testing a rule on given documents; recent refusals; compiled rules |
@@ -31,6 +31,7 @@ mod fields;
 pub mod fold;
 pub mod implies;
 pub mod limits;
+mod login_types;
 pub mod owner;
 pub mod parse;
 pub mod pattern;

@@ -78,10 +78,10 @@ impl RulesService {
             .find(|action| action.as_str() == args.action)
             .ok_or_else(|| invalid("`action` must be read, create, update or delete"))?;
         let rules = match given("access", args.access)? {
-            Some(access) => access,
-            None => reader.access(&args.collection).await?,
+            Some(access) => Rules::parse_new(&access),
+            None => Rules::parse(&reader.access(&args.collection).await?),
         };
-        let rules = Rules::parse(&rules).map_err(|error| invalid(error.to_string()))?;
+        let rules = rules.map_err(|error| invalid(error.to_string()))?;
         let before = if args.before_id.is_empty() {
             given("before", args.before)?
         } else {
@@ -286,7 +286,6 @@ impl Documents for Reader {
     }
 }
 
-#[tonic::async_trait]
 impl RulesRpc for RulesService {
     async fn r#try(&self, request: Request<TryRulesRequest>) -> Result<Response<TryRulesResponse>, Status> {
         let place = Place::Environment(&request.get_ref().env);

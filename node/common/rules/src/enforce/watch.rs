@@ -74,6 +74,7 @@ impl Decision {
             rules: &watcher.rules,
             documents,
             fetched: Fetched::new(),
+            stored: None,
         };
         let mut query = facts_of(&watcher.filter)?;
         let fixes_id = query.fixes_id();
