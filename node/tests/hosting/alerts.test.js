@@ -72,6 +72,8 @@ test('each format accepts the test message', async () => {
     cluster.cli('alert', 'set', 'json', '--url-file', write('url', `${hooks.urls.json}\n`)),
     set('wecom', '--language', 'zh'), set('dingtalk', ...signed), set('feishu', ...signed),
   ]);
+  // The format, the language and the secret stay when only the URL is given.
+  for (const format of ['wecom', 'dingtalk']) await cluster.cli('alert', 'set', format, '--url', hooks.urls[format]);
   for (const format of Object.keys(hooks.urls)) {
     await cluster.cli('alert', 'test', format);
     const text = format === 'wecom' ? '【测试】此集群的告警将发送到这里。' : '[TEST] The alerts of this cluster will arrive here.';

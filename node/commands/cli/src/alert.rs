@@ -29,7 +29,7 @@ pub struct AlertCommand {
 
 #[derive(Subcommand)]
 enum Verb {
-    /// Add a receiver of alerts, or replace all its settings
+    /// Add a receiver of alerts, or change the given settings
     Set(SetArgs),
     /// Send a test message; exits with 1 if it is not accepted
     Test {
@@ -63,13 +63,13 @@ struct SetArgs {
     /// File with the URL, which keeps its token out of the shell's history; `-` is standard input
     #[arg(long, value_name = "FILE", conflicts_with = "url")]
     url_file: Option<PathBuf>,
-    /// Format of the messages
-    #[arg(long, value_parser = ["json", "wecom", "dingtalk", "feishu"], default_value = "json")]
-    format: String,
-    /// Language of the messages
-    #[arg(long, value_parser = ["en", "zh"], default_value = "en")]
-    language: String,
-    /// File with the signing secret of a DingTalk or Feishu bot; `-` is standard input
+    /// Format of the messages [default: the present one, or json]
+    #[arg(long, value_parser = ["json", "wecom", "dingtalk", "feishu"])]
+    format: Option<String>,
+    /// Language of the messages [default: the present one, or en]
+    #[arg(long, value_parser = ["en", "zh"])]
+    language: Option<String>,
+    /// File with the signing secret of a DingTalk or Feishu bot; `-` is standard input [default: the present one, unless the format changes]
     #[arg(long, value_name = "FILE")]
     secret_file: Option<PathBuf>,
     #[command(flatten)]
@@ -83,8 +83,8 @@ impl SetArgs {
             url: read(self.url_file.as_deref())?.or(self.url).unwrap_or_default(),
             secret: read(self.secret_file.as_deref())?.unwrap_or_default(),
             name: self.name,
-            format: self.format,
-            language: self.language,
+            format: self.format.unwrap_or_default(),
+            language: self.language.unwrap_or_default(),
             dry_run: self.change.dry_run,
         })
     }

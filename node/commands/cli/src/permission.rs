@@ -90,12 +90,15 @@ fn needed(words: &[&str], matches: &ArgMatches) -> Option<Action> {
             true => Action::LoginChange,
             false => Action::KeyChange,
         },
+        ["db", "collection", "validator"] => {
+            return (has_any(&["schema", "level"]) || is_set(matches, "remove")).then_some(Action::SchemaChange);
+        }
         ["db", "export"] => Action::DataRead,
         ["bench"] | ["db", "insert" | "update" | "delete" | "import"] | ["storage", "rm" | "restore"] => {
             Action::DataWrite
         }
         ["db", "collection" | "index", "create" | "drop" | "rename"]
-        | ["db", "collection", "validator" | "restore" | "purge"]
+        | ["db", "collection", "restore" | "purge"]
         | ["env", "alias", "add" | "remove"]
         | ["storage", "purge"] => Action::SchemaChange,
         ["rules" | "form" | "policy", "set" | "remove" | "unset" | "preset"] => Action::RulesChange,

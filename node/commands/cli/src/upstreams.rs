@@ -21,6 +21,8 @@ use crate::moment::shown;
 use crate::output::{ChangeArgs, OutputArgs, Printed, print_note, would};
 use crate::users::secret;
 
+const IDLE_TIMEOUT_S_DEFAULT: u32 = 60;
+
 #[derive(Debug, Args)]
 struct Shared {
     #[command(flatten)]
@@ -72,16 +74,16 @@ pub struct ServiceCommand {
 
 #[derive(Debug, Subcommand)]
 enum ServiceVerb {
-    /// Add a service, or replace its settings; needs the owner role or a key of the whole cluster
+    /// Add a service, or change the given settings; needs the owner role or a key of the whole cluster
     Set {
         /// The name that apps give in `X-WX-SERVICE`
         name: String,
         /// Where the nodes reach it, such as `http://10.0.0.5:8080`
         #[arg(long)]
         url: String,
-        /// Seconds that a request may pass no byte
-        #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..=900))]
-        idle_timeout: u32,
+        /// Seconds that a request may pass no byte [default: the present value, or 60]
+        #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..=900))]
+        idle_timeout: Option<u32>,
         #[command(flatten)]
         change: ChangeArgs,
     },
@@ -102,7 +104,10 @@ impl ServiceVerb {
     async fn run(self, connection: &mut Connection, env: String) -> Result<Printed, CliError> {
         match self {
             Self::Set { name, url, idle_timeout, change } => {
-                let service = Some(OutsideService { name, url, timeout_s: idle_timeout, updated_at_ms: 0 });
+                let stored = connection.list_services(ListServicesRequest { env: env.clone() }).await?.services;
+                let present = stored.iter().find(|service| service.name == name).map(|service| service.timeout_s);
+                let timeout_s = idle_timeout.or(present).unwrap_or(IDLE_TIMEOUT_S_DEFAULT);
+                let service = Some(OutsideService { name, url, timeout_s, updated_at_ms: 0 });
                 let request = SetServiceRequest { env, service, dry_run: change.dry_run };
                 let service = connection.set_service(request).await?;
                 Ok(match change.dry_run {

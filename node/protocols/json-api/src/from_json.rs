@@ -20,6 +20,19 @@ const VALUES_MAX: usize = 100_000;
 /// The field in which an array stands for a pipeline update.
 const UPDATE_FIELD: &str = "yunbase.v1.Update.update";
 
+/// Members that a request must have. Their default would erase a stored setting, and an undefined variable is enough to omit one.
+const EXPLICIT_FIELDS: [&str; 9] = [
+    "yunbase.v1.SetAccess.access",
+    "yunbase.v1.SetBalancingRequest.automatic",
+    "yunbase.v1.SetDrillIntervalRequest.every_s",
+    "yunbase.v1.SetOperatorRolesRequest.roles",
+    "yunbase.v1.SetTransferSettingsRequest.settings",
+    "yunbase.v1.SetUserDisabledRequest.disabled",
+    "yunbase.v1.SetValidator.level",
+    "yunbase.v1.SetValidator.schema",
+    "yunbase.v1.SetWechatRequest.secret",
+];
+
 /// Reads one request.
 pub(super) struct Reader<'a> {
     forms: &'a BytesForms,
@@ -37,6 +50,8 @@ impl<'a> Reader<'a> {
     /// be silently ignored.
     pub(super) fn message(&mut self, descriptor: &MessageDescriptor, text: &str) -> Result<DynamicMessage, Invalid> {
         let mut message = DynamicMessage::new(descriptor.clone());
+        let mut missing =
+            Vec::from_iter(descriptor.fields().filter(|field| EXPLICIT_FIELDS.contains(&field.full_name())));
         members(text, |name, value| {
             let field = descriptor
                 .get_field_by_json_name(&name)
@@ -44,6 +59,7 @@ impl<'a> Reader<'a> {
             if value == "null" {
                 return Ok(());
             }
+            missing.retain(|other| *other != field);
             let chosen =
                 field.containing_oneof().and_then(|choice| choice.fields().find(|other| message.has_field(other)));
             if let Some(other) = chosen {
@@ -54,7 +70,12 @@ impl<'a> Reader<'a> {
             message.set_field(&field, value);
             Ok(())
         })?;
-        Ok(message)
+        match missing.first().map(FieldDescriptor::json_name) {
+            Some(name) => Err(Invalid::new(format!(
+                "`{name}` is missing or null, which would erase the stored setting; send its present or its new value"
+            ))),
+            None => Ok(message),
+        }
     }
 
     fn field(&mut self, field: &FieldDescriptor, text: &str) -> Result<Value, Invalid> {

@@ -20,7 +20,6 @@ struct Mirror;
 
 type Messages<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
-#[tonic::async_trait]
 impl Data for Mirror {
     type CallStream = Messages<proto::ResponseFrame>;
     type WatchStream = Messages<proto::WatchEvent>;
@@ -219,6 +218,37 @@ fn again(message: &str, json: &str) -> String {
     let documents = ejson::Context { now_unix_ms: 0, depth_max: 100, bytes_max: 1000 };
     let read = Reader::new(&api.forms, documents).message(&descriptor, json);
     Writer::write(&api.forms, &read.unwrap(), 10_000).unwrap()
+}
+
+#[test]
+fn a_member_whose_default_erases_a_setting_must_be_sent() {
+    let api = JsonApi::new().unwrap();
+    let read = |message: &str, json: &Value| {
+        let descriptor = api.pool.get_message_by_name(&format!("yunbase.v1.{message}")).unwrap();
+        let documents = ejson::Context { now_unix_ms: 0, depth_max: 100, bytes_max: 1000 };
+        Reader::new(&api.forms, documents).message(&descriptor, &json.to_string()).map_err(|error| error.to_string())
+    };
+    for (message, erasing) in [
+        ("SetAccess", json!({ "access": {} })),
+        ("SetBalancingRequest", json!({ "automatic": false })),
+        ("SetDrillIntervalRequest", json!({ "everyS": 0 })),
+        ("SetOperatorRolesRequest", json!({ "roles": [] })),
+        ("SetTransferSettingsRequest", json!({ "settings": {} })),
+        ("SetUserDisabledRequest", json!({ "disabled": false })),
+        ("SetValidator", json!({ "schema": {}, "level": "OFF" })),
+        ("SetWechatRequest", json!({ "secret": "" })),
+    ] {
+        read(message, &erasing).unwrap();
+        for name in erasing.as_object().unwrap().keys() {
+            let (mut null, mut absent) = (erasing.clone(), erasing.clone());
+            null[name] = Value::Null;
+            absent.as_object_mut().unwrap().remove(name);
+            for json in [null, absent] {
+                let refusal = read(message, &json).unwrap_err();
+                assert!(refusal.contains(&format!("`{name}` is missing")), "{refusal}");
+            }
+        }
+    }
 }
 
 #[test]

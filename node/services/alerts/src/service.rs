@@ -103,15 +103,28 @@ fn check_name(name: &str) -> Result<(), String> {
     Err(format!("the name of an alert receiver must have 1 to {NAME_BYTES_MAX} letters, digits, `-` or `_`"))
 }
 
-fn parse(request: &SetAlertReceiverRequest) -> Result<(Webhook, Language), String> {
+/// Settings that the request omits keep their `present` values. The secret stays only with its format.
+fn parse(
+    request: &SetAlertReceiverRequest,
+    present: Option<&Receiver>,
+    present_secret: Option<String>,
+) -> Result<(Webhook, Language), String> {
     check_name(&request.name)?;
-    let webhook = Webhook {
-        format: Format::parse(&request.format)?,
-        url: request.url.clone(),
-        secret: Some(request.secret.clone()).filter(|secret| !secret.is_empty()),
+    let format = match present.filter(|_| request.format.is_empty()) {
+        Some(present) => present.format,
+        None => Format::parse(&request.format)?,
     };
+    let language = match present.filter(|_| request.language.is_empty()) {
+        Some(present) => present.language,
+        None => Language::parse(&request.language)?,
+    };
+    let secret = match request.secret.is_empty() {
+        true => present_secret.filter(|_| present.is_some_and(|present| present.format == format)),
+        false => Some(request.secret.clone()),
+    };
+    let webhook = Webhook { format, url: request.url.clone(), secret };
     webhook.check()?;
-    Ok((webhook, Language::parse(&request.language)?))
+    Ok((webhook, language))
 }
 
 fn take(receivers: &mut Vec<Receiver>, name: &str) -> Result<Receiver, Status> {
@@ -129,7 +142,6 @@ fn check_condition(receivers: &[Receiver], name: &str, request_id: &str) -> Resu
     checked.map_err(|failure| status_of(failure, request_id))
 }
 
-#[tonic::async_trait]
 impl alerts_server::Alerts for Service {
     async fn set_alert_receiver(
         &self,
@@ -138,7 +150,10 @@ impl alerts_server::Alerts for Service {
         let origin =
             self.authenticator.authorize_on_cluster(&request, "Alerts/SetAlertReceiver", Action::ClusterChange).await?;
         let (request, store) = (request.get_ref(), &self.alerts.receivers);
-        let (webhook, language) = parse(request).map_err(Status::invalid_argument)?;
+        let present = self.receivers(&origin).await?.into_iter().find(|receiver| receiver.name == request.name);
+        // A receiver that cannot be decrypted must still be replaceable.
+        let secret = present.as_ref().and_then(|present| store.decrypt(present).ok()?.secret);
+        let (webhook, language) = parse(request, present.as_ref(), secret).map_err(Status::invalid_argument)?;
         let act = Act::new("alert.set", &request.name).with(webhook.format.as_str());
         let set = self.edit(&origin, &act, request.dry_run, |receivers| {
             check_condition(receivers, &request.name, &origin.request_id)?;
@@ -235,7 +250,6 @@ impl alerts_server::Alerts for Service {
     }
 }
 
-#[tonic::async_trait]
 impl Jobs for Service {
     async fn list_jobs(&self, request: Request<ListJobsRequest>) -> Result<Response<ListJobsResponse>, Status> {
         let method = "/yunbase.v1.Jobs/ListJobs";

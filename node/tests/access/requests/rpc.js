@@ -125,7 +125,7 @@ const operations = {
   aggregate: { message: { collection: 'orders', pipeline: [{ $match: {} }] }, shows },
   set_access: { message: { collection: 'ledger', access: { mode: 'ADMINONLY' } } },
   get_access: { message: { collection: 'orders' } },
-  set_validator: { message: { collection: 'ledger', level: 'OFF' } },
+  set_validator: { message: { collection: 'ledger', schema: {}, level: 'OFF' } },
 };
 
 /** The RPCs whose message has the member `env`. @type {Record<string, Rpc>} */
@@ -447,9 +447,9 @@ const ofCluster = {
   'Restores/RunRestore': { message: { restore: { env, dryRun: true } }, fails: NO_SCHEDULE },
   'Restores/ListOpenRestores': {},
   'Restores/ListDrills': {},
-  'Restores/SetDrillInterval': { fails: NO_SCHEDULE },
+  'Restores/SetDrillInterval': { message: { everyS: 0 }, fails: NO_SCHEDULE },
   'Restores/GetTransferSettings': {},
-  'Restores/SetTransferSettings': { fails: NO_SCHEDULE },
+  'Restores/SetTransferSettings': { message: { settings: {} }, fails: NO_SCHEDULE },
 
   'Upgrades/GetUpgradeStatus': {},
   'Upgrades/FinalizeUpgrade': {},

@@ -1,27 +1,17 @@
 //! `yunbase db collection`.
 
+mod validator;
+
 use bson::Document;
 use clap::Subcommand;
 use serde_json::json;
-use yunbase_client::proto::ValidationLevel;
 
 use super::{Session, dropped, held_notices};
-use crate::ejson::{self, parse_document};
+use crate::ejson;
 use crate::exit::Exit;
 use crate::export::SYSTEM_PREFIX;
 use crate::failure::CliError;
 use crate::output::{Format, print_warning};
-
-/// How strictly a schema is taken.
-#[derive(Debug, Clone, Copy, clap::ValueEnum)]
-pub(super) enum LevelArg {
-    /// Reject invalid documents
-    Strict,
-    /// Store invalid documents and count them
-    Warn,
-    /// Disable validation
-    Off,
-}
 
 #[derive(Debug, Subcommand)]
 pub(super) enum CollectionVerb {
@@ -48,17 +38,8 @@ pub(super) enum CollectionVerb {
         /// Collection name
         collection: String,
     },
-    /// Set the schema that future writes are validated against
-    Validator {
-        /// Collection name
-        collection: String,
-        /// A JSON schema (draft 4 with bsonType)
-        #[arg(default_value = "{}")]
-        schema: String,
-        /// How to handle documents that fail validation
-        #[arg(long, default_value = "strict")]
-        level: LevelArg,
-    },
+    /// Show, set or remove the schema that future writes are validated against
+    Validator(validator::ValidatorArgs),
     /// Drop a collection and all its documents; it can be restored for a week
     Drop {
         /// Collection name
@@ -98,31 +79,9 @@ impl Session {
                 self.shared.output.value(&held_notices::added_to(renamed, &self.target).await)
             }
             CollectionVerb::Stats { collection } => {
-                let mut collections = self.client.list_collections().await?;
-                collections.retain(|one| one.get_str("name").is_ok_and(|name| name == collection));
-                match collections.pop() {
-                    Some(one) => self.shared.output.value(&ejson::to_json(one)),
-                    None => Err(CliError::new(Exit::NotFound, format!("collection {collection} does not exist"))),
-                }
+                self.shared.output.value(&ejson::to_json(self.described(&collection).await?))
             }
-            CollectionVerb::Validator { collection, schema, level } => {
-                let schema = parse_document("SCHEMA", &schema)?;
-                let level = match level {
-                    LevelArg::Strict => ValidationLevel::Strict,
-                    LevelArg::Warn => ValidationLevel::Warn,
-                    LevelArg::Off => ValidationLevel::Off,
-                };
-                if self.shared.dry_run {
-                    crate::validators::check(&self.target, &collection, &schema, level).await?;
-                }
-                if self.only_say(&format!("set the schema of {collection}"))? {
-                    return Ok(());
-                }
-                self.client.set_validator(&collection, &schema, level).await?;
-                self.shared
-                    .output
-                    .value(&json!({ "collection": collection, "level": level.as_str_name().to_lowercase() }))
-            }
+            CollectionVerb::Validator(args) => self.validator(args).await,
             CollectionVerb::Dropped(verb) => {
                 let printed = verb.run(&self.target, self.shared.dry_run).await?;
                 self.shared.output.printed(printed)
@@ -140,6 +99,13 @@ impl Session {
                 self.shared.output.value(&json!({ "dropped": collection }))
             }
         }
+    }
+
+    /// The description of one collection.
+    async fn described(&self, collection: &str) -> Result<Document, CliError> {
+        let mut collections = self.client.list_collections().await?.into_iter();
+        let found = collections.find(|one| one.get_str("name").is_ok_and(|name| name == collection));
+        found.ok_or_else(|| CliError::new(Exit::NotFound, format!("collection {collection} does not exist")))
     }
 
     /// A trigger follows a name, so it gets no more changes once its collection is dropped.

@@ -20,12 +20,12 @@ pub(super) enum Verb {
         environment: String,
         /// AppID of the Mini Program
         appid: String,
-        /// Page that a code opens [default: the home page]
+        /// Page that a code opens [default: the present one, or the home page]
         #[arg(long)]
         page: Option<String>,
-        /// Version that a code opens
-        #[arg(long, default_value = "release", value_parser = ["release", "trial", "develop"])]
-        app_version: String,
+        /// Version that a code opens [default: the present one, or release]
+        #[arg(long, value_parser = ["release", "trial", "develop"])]
+        app_version: Option<String>,
         #[command(flatten)]
         change: ChangeArgs,
     },
@@ -50,8 +50,11 @@ impl Verb {
             Self::Off(change) => (None, change.dry_run, "turn off sign-in with WeChat".to_owned()),
             Self::Set { environment, appid, page, app_version, change } => {
                 let what = format!("let operators sign in with Mini Program {appid}");
-                let app =
-                    WechatSignInApp { env: environment, appid, page: page.unwrap_or_default(), version: app_version };
+                let stored = connection.get_wechat_sign_in(WechatSignInRequest {}).await?.app;
+                let new = WechatSignInApp { version: "release".to_owned(), ..WechatSignInApp::default() };
+                let stored = stored.filter(|app| app.appid == appid).unwrap_or(new);
+                let (page, version) = (page.unwrap_or(stored.page), app_version.unwrap_or(stored.version));
+                let app = WechatSignInApp { env: environment, appid, page, version };
                 (Some(app), change.dry_run, what)
             }
         };

@@ -21,7 +21,7 @@ export interface ReceiverFormProps {
   onClose: () => void;
 }
 
-/** Adds a receiver, or replaces all its settings. */
+/** Adds a receiver, or changes it. */
 export function ReceiverForm({ receiver, existing, onClose }: ReceiverFormProps) {
   const { t, i18n } = useTranslation(['alerts', 'common']);
   const [name, setName] = useState(receiver?.name ?? '');

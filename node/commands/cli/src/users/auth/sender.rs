@@ -16,9 +16,11 @@ use crate::users::{Shared, secret};
 
 const CHANNELS: [&str; 2] = ["email", "sms"];
 
+const DAILY_LIMIT_DEFAULT: u32 = 1000;
+
 #[derive(Debug, Subcommand)]
 pub(super) enum Verb {
-    /// Set the sender of a channel, replacing its settings; needs the owner role or a key of the whole cluster
+    /// Set the sender of a channel, or change the given settings; needs the owner role or a key of the whole cluster
     Set(Box<SetArgs>),
     /// List the senders, without their secrets
     List,
@@ -40,7 +42,7 @@ pub(super) struct SetArgs {
     /// The channel
     #[arg(value_parser = CHANNELS)]
     channel: String,
-    /// Who delivers the codes [default: function with --function; for email: smtp]
+    /// Who delivers the codes [default: function with --function, else the present one; for email: smtp]
     #[arg(long, value_parser = ["smtp", "tencent", "aliyun", "aliyun-verify", "function"])]
     provider: Option<String>,
     /// smtps://HOST, smtp://HOST (STARTTLS) or smtp+plain://HOST, with an optional port; for SMS, another endpoint
@@ -76,35 +78,41 @@ pub(super) struct SetArgs {
     /// A calling code that gets SMS; can be repeated [default: 86]
     #[arg(long, value_delimiter = ',', value_name = "CODE")]
     country: Vec<String>,
-    /// Most codes per day
-    #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..))]
-    daily_limit: u32,
+    /// Most codes per day [default: 1000]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    daily_limit: Option<u32>,
 }
 
 impl SetArgs {
-    fn request(self, env: String, dry_run: bool) -> Result<SetCodeSenderRequest, CliError> {
-        let default = match (&self.function, self.channel.as_str()) {
-            (Some(_), _) => "function",
-            (None, "email") => "smtp",
-            _ if self.provider.is_some() => "",
-            _ => {
-                return Err(CliError::usage("an SMS sender needs --provider or --function"));
-            }
+    /// Omitted settings keep their `stored` values. Another provider keeps only the limits.
+    fn request(self, env: String, stored: Option<CodeSender>, dry_run: bool) -> Result<SetCodeSenderRequest, CliError> {
+        let mut stored = stored.unwrap_or(CodeSender { daily_limit: DAILY_LIMIT_DEFAULT, ..CodeSender::default() });
+        let provider = match self.provider {
+            Some(provider) => provider,
+            None if self.function.is_some() => "function".to_owned(),
+            None if self.channel == "email" && (self.url.is_some() || stored.provider.is_empty()) => "smtp".to_owned(),
+            None if !stored.provider.is_empty() => stored.provider.clone(),
+            None => return Err(CliError::usage("an SMS sender needs --provider or --function")),
         };
+        if provider != stored.provider {
+            stored =
+                CodeSender { countries: stored.countries, daily_limit: stored.daily_limit, ..CodeSender::default() };
+        }
+        let given_or = |given: Vec<String>, stored| if given.is_empty() { stored } else { given };
         let sender = CodeSender {
             channel: self.channel,
-            provider: self.provider.unwrap_or_else(|| default.to_owned()),
-            url: self.url.unwrap_or_default(),
-            from: self.from.unwrap_or_default(),
-            user: self.user.unwrap_or_default(),
-            template: self.template.unwrap_or_default(),
-            subject: self.subject.unwrap_or_default(),
-            notice: self.notice.unwrap_or_default(),
-            app_id: self.app_id.unwrap_or_default(),
-            variables: self.variables,
-            function: self.function.unwrap_or_default(),
-            countries: self.country,
-            daily_limit: self.daily_limit,
+            provider,
+            url: self.url.unwrap_or(stored.url),
+            from: self.from.unwrap_or(stored.from),
+            user: self.user.unwrap_or(stored.user),
+            template: self.template.unwrap_or(stored.template),
+            subject: self.subject.unwrap_or(stored.subject),
+            notice: self.notice.unwrap_or(stored.notice),
+            app_id: self.app_id.unwrap_or(stored.app_id),
+            variables: given_or(self.variables, stored.variables),
+            function: self.function.unwrap_or(stored.function),
+            countries: given_or(self.country, stored.countries),
+            daily_limit: self.daily_limit.unwrap_or(stored.daily_limit),
             ..CodeSender::default()
         };
         let secret = self.secret_file.as_deref().map(secret::read).transpose()?.unwrap_or_default();
@@ -130,7 +138,9 @@ pub(super) async fn run(
     let env = target.env.clone();
     let printed = match verb {
         Verb::Set(args) => {
-            let sender = connection.set_code_sender(args.request(env, shared.dry_run)?).await?;
+            let stored = connection.list_code_senders(ListCodeSendersRequest { env: env.clone() }).await?.senders;
+            let stored = stored.into_iter().find(|sender| sender.channel == args.channel);
+            let sender = connection.set_code_sender(args.request(env, stored, shared.dry_run)?).await?;
             if shared.only_say(target, &format!("set the {} sender", sender.channel)) {
                 return Ok(());
             }

@@ -59,9 +59,9 @@ pub(super) struct SetArgs {
     /// File whose first line is the app's secret, `-` for standard input
     #[arg(long)]
     secret_file: PathBuf,
-    /// Base URL for all calls to WeChat, for a proxy or a mock server [default: https://api.weixin.qq.com]
-    #[arg(long, default_value = "", hide_default_value = true)]
-    base_url: String,
+    /// Base URL for all calls to WeChat, for a proxy or a mock server [default: the present one, or https://api.weixin.qq.com]
+    #[arg(long)]
+    base_url: Option<String>,
     /// Check the secret with WeChat and warn if it is rejected [default, except with --base-url outside a terminal]
     #[arg(long, conflicts_with = "no_verify")]
     verify: bool,
@@ -73,7 +73,7 @@ pub(super) struct SetArgs {
 impl SetArgs {
     /// The mock server of a script may implement only the login, and fail on any other request.
     fn verifies(&self, is_terminal: bool) -> bool {
-        self.verify || !self.no_verify && (self.base_url.is_empty() || is_terminal)
+        self.verify || !self.no_verify && (self.base_url.as_deref().is_none_or(str::is_empty) || is_terminal)
     }
 }
 
@@ -122,12 +122,15 @@ async fn set(
     if shared.only_say(target, &format!("set the Mini Program {appid}")) {
         return Ok(());
     }
-    let request = SetWechatRequest {
-        env: target.env.clone(),
-        appid: appid.clone(),
-        secret: secret::read(&args.secret_file)?,
-        base_url: args.base_url.clone(),
+    let secret = secret::read(&args.secret_file)?;
+    let base_url = match &args.base_url {
+        Some(base_url) => base_url.clone(),
+        None => {
+            let stored = connection.list_wechat(ListWechatRequest { env: target.env.clone() }).await?.apps;
+            stored.into_iter().find(|app| app.appid == *appid).unwrap_or_default().base_url
+        }
     };
+    let request = SetWechatRequest { env: target.env.clone(), appid: appid.clone(), secret, base_url };
     connection.set_wechat(request).await?;
     if args.verifies(std::io::stderr().is_terminal()) {
         verify(target, appid).await;
@@ -169,7 +172,7 @@ mod tests {
         let args = |base_url: &str, verify, no_verify| SetArgs {
             appid: String::new(),
             secret_file: PathBuf::new(),
-            base_url: base_url.to_owned(),
+            base_url: Some(base_url.to_owned()),
             verify,
             no_verify,
         };

@@ -53,7 +53,7 @@ pub(in crate::users::auth) struct SetArgs {
     /// Id of the WeChat Pay public key, such as PUB_KEY_ID_0112345678
     #[arg(long, value_name = "ID")]
     public_key_id: String,
-    /// Base URL of the WeChat Pay API [default: the Mini Program's --base-url, else https://api.mch.weixin.qq.com]
+    /// Base URL of the WeChat Pay API [default: the present one, else the Mini Program's --base-url, else https://api.mch.weixin.qq.com]
     #[arg(long, value_name = "URL")]
     base_url: Option<String>,
 }
@@ -100,12 +100,16 @@ pub(super) async fn run(target: &Environment, shared: &Shared, verb: Verb) -> Re
     let status = GetPayStatusRequest { env: env.clone() };
     match verb {
         Verb::Set(args) => {
-            let request = args.request(env)?;
+            let keeps_base_url = args.base_url.is_none();
+            let mut request = args.request(env)?;
             let mch_id = request.mch_id.clone();
             if shared.only_say(target, &format!("set the merchant {mch_id}")) {
                 return Ok(());
             }
-            let notify_url = service.list_pay_merchants(list).await?.notify_url;
+            let stored = service.list_pay_merchants(list).await?;
+            if keeps_base_url && let Some(present) = stored.merchants.iter().find(|one| one.mch_id == mch_id) {
+                request.base_url.clone_from(&present.base_url);
+            }
             service.set_pay_merchant(request).await?;
             match service.get_pay_status(status).await {
                 Ok(status) if status.notify_url_warning.is_empty() => {}
@@ -115,7 +119,7 @@ pub(super) async fn run(target: &Environment, shared: &Shared, verb: Verb) -> Re
                     error.message
                 )),
             }
-            let result = json!({ "mch_id": mch_id, "notify_url": notify_url });
+            let result = json!({ "mch_id": mch_id, "notify_url": stored.notify_url });
             shared.output.value(&result)
         }
         Verb::Show => {
