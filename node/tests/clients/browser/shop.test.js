@@ -189,6 +189,7 @@ test("a page of another origin uses the calls of WeChat's Web SDK", async (t) =>
   await yunbase('policy', 'set', 'sign_in.anonymous=true', 'invoke.checkout=true');
   assert.equal(await add({ identityless: true }), 5);
 
+  await yunbase('rules', 'set', '_sys.files', 'private');
   assert.deepEqual(await page.evaluate(async () => {
     await cloud.init({ env: 'demo' });
     const { fileID } = await cloud.uploadFile({ cloudPath: '图/a.txt', file: new Blob(['茶'], { type: 'text/plain' }) });

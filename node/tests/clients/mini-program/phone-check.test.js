@@ -83,6 +83,14 @@ test('before the deploy, the page asks for it', (t) => check(t, {}, { query: /Ru
 
 test('after the deploy every step passes, and nothing stays or is opened', async (t) => {
   await cli('deploy', project);
+  // The sample opens no files.
+  const closed = await open(t);
+  await closed.shows({ upload: /The rules for files refuse this/ });
+  await cli('storage', 'cp', path.join(scratch, 'secret'), ':export/orders.csv');
+  const { fileList: [link] } = await closed.wx.cloud.getTempFileURL({ fileList: [`cloud://${env}.bucket/export/orders.csv`] });
+  assert.deepEqual([link.status, Boolean(link.tempFileURL)], [-503002, false]);
+  await cli('storage', 'rm', ':export/orders.csv');
+  await cli('rules', 'set', '_sys.files', 'readonly');
   await cli('db', 'insert', 'yunbase_check', '{"_openid": "oOther"}');
   const { phone, wx, shows } = await open(t);
   await shows({});

@@ -29,7 +29,7 @@ test('the defaults suit a development cluster, and a dry run lists the same file
   assert.ok(read('miniprogram/app.js').startsWith("require('./wx-cloud.js').install({ url: 'http://127.0.0.1:7600' });"));
   assert.equal(JSON.parse(read('project.config.json')).setting.urlCheck, false);
   assert.deepEqual(JSON.parse(read('yunbase.json')).policy, { compatibility: '0.6', access_without_rules: false, invoke_default: "auth.loginType == 'WECHAT'" });
-  assert.doesNotMatch(read('yunbase.json'), /concurrency/);
+  assert.doesNotMatch(read('yunbase.json'), /concurrency|"files"/);
   assert.ok(JSON.parse(read(JSON.parse(read('yunbase.json')).$schema)).properties.collections);
   assert.match(read('.gitignore'), /^\.yunbase\/$/m);
 });
