@@ -175,10 +175,7 @@ impl Endpoint {
         let opening = Link::<DocumentsRequest>::open(channel, credentials, self.triggers);
         let link = match tokio::time::timeout(self.connect_timeout, opening).await {
             Ok(Ok(link)) => Arc::new(link),
-            Ok(Err(LinkError::Broken(text))) => {
-                let reason = "cannot open a stream of the Documents service, which release 0.6.0 lacks";
-                return Err(LinkError::Broken(format!("{}: {reason}: {text}", self.uri)));
-            }
+            Ok(Err(LinkError::Broken(text))) => return Err(LinkError::Broken(format!("{}: {text}", self.uri))),
             Ok(Err(refused)) => return Err(refused),
             Err(_) => return Err(LinkError::Broken(format!("{}: connection timed out", self.uri))),
         };

@@ -122,8 +122,6 @@ pub use crate::sites::Sites;
 pub use crate::storage::Storage;
 pub use crate::transaction::Transaction;
 pub use bson;
-#[doc(hidden)]
-pub use yunbase_protocol::level5;
 pub use yunbase_protocol::{auth, proto};
 
 /// Encodes failures as gRPC statuses. The metadata holds the CloudBase error code, the retry advice and the request id.

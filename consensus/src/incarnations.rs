@@ -3,10 +3,9 @@
 //! Each process draws a random *incarnation*, and both ends of a stream state theirs. Of each peer, a node accepts the one that it
 //! has met last, and neither requests nor responses from those before. A process that is told so stops talking to all peers.
 //!
-//! A counter of starts could not order them, because it goes back with a disk. Release 0.6.0 states 0, which is always accepted.
+//! A counter of starts could not order them, because it goes back with a disk.
 
 use std::collections::{HashMap, VecDeque};
-use std::num::NonZeroU64;
 use std::sync::OnceLock;
 
 use parking_lot::Mutex;
@@ -30,16 +29,13 @@ pub struct Incarnations {
 
 impl Default for Incarnations {
     fn default() -> Self {
-        Self { own: rand::random::<NonZeroU64>().get(), met: Mutex::default(), refused_by: OnceLock::new() }
+        Self { own: rand::random(), met: Mutex::default(), refused_by: OnceLock::new() }
     }
 }
 
 impl Incarnations {
     /// Notes the other end of a new stream. Returns `false` if a later process has replaced it.
     pub(crate) fn accept(&self, node: NodeId, incarnation: u64) -> bool {
-        if incarnation == 0 {
-            return true;
-        }
         let mut met = self.met.lock();
         let met = met.entry(node).or_default();
         if !met.contains(&incarnation) {
@@ -53,8 +49,7 @@ impl Incarnations {
 
     /// Whether neither end of an accepted stream has been replaced since.
     pub(crate) fn may_continue(&self, node: NodeId, incarnation: u64) -> bool {
-        let is_latest = || self.met.lock().get(&node).and_then(VecDeque::back) == Some(&incarnation);
-        self.refused_by().is_none() && (incarnation == 0 || is_latest())
+        self.refused_by().is_none() && self.met.lock().get(&node).and_then(VecDeque::back) == Some(&incarnation)
     }
 
     /// Notes that `peer` has accepted a later process as this node.

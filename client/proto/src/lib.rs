@@ -6,8 +6,6 @@
 #![forbid(unsafe_code)]
 
 pub mod auth;
-#[doc(hidden)]
-pub mod level5;
 pub mod proof;
 pub mod sites;
 pub mod status;

@@ -117,10 +117,7 @@ impl std::fmt::Display for Health {
 
 /// Whether anything in the cluster needs attention: a node is down, a group has no leader, or files lack copies.
 pub fn is_degraded(status: &crate::proto::StatusResponse) -> bool {
-    match &status.condition {
-        Some(condition) => condition.state != Health::Healthy.name(),
-        None => !crate::level5::is_healthy(&status.sentence),
-    }
+    status.condition.as_ref().is_none_or(|condition| condition.state != Health::Healthy.name())
 }
 
 #[cfg(test)]

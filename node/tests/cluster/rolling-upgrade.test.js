@@ -1,7 +1,6 @@
 'use strict';
 // Three nodes of the previous release are upgraded one by one as the manual says, behind the shipped nginx file. Phones with that
-// release's client send calls at a fixed rate, and only that client repeats a request. Two more buy all the time: one in an
-// environment at `compatibility` 0.6, and one in an environment that the first upgraded node converts.
+// release's client send calls at a fixed rate, and only that client repeats a request. One more buys all the time.
 //
 // YUNBASE_PREVIOUS_BIN names the previous release. deploy/test sets it to the result of deploy/lib/previous-release.
 // YUNBASE_PREVIOUS_RUNTIME names what its `fn setup` has installed, which the nodes keep through the upgrade.
@@ -27,8 +26,6 @@ const { YUNBASE_PREVIOUS_BIN, YUNBASE_PREVIOUS_RUNTIME, YUNBASE_UPGRADE_RATE = 6
 const PREVIOUS = path.resolve(YUNBASE_PREVIOUS_BIN || assert.fail('set YUNBASE_PREVIOUS_BIN to the result of deploy/lib/previous-release'));
 const PORT = 24550;
 const PUBLIC_URL = `https://localhost:${PORT}`;
-/** The environment without a `compatibility`. */
-const OLDER = 'older';
 const MIX = ['order', 'read', 'write', 'upload', 'order', 'read', 'sign-in', 'order', 'write', 'watch'];
 /** Longer than a stopping node keeps its ports open for new requests. */
 const SLOW_ORDER_MS = 12_000;
@@ -80,13 +77,9 @@ async function fill(env, wechat, collections, functions) {
 /** Returns what loads the client that the previous release puts into a project. */
 async function openShops(t, wechat) {
   await site.startThree();
-  await site.cli('policy', 'set', 'compatibility=0.6', ...Object.entries(LISTS).map(([name, list]) => `callers.${name}=${list}`));
+  await site.cli('policy', 'set', ...Object.entries(LISTS).map(([name, list]) => `callers.${name}=${list}`));
   await fill(site.env, wechat, ['items', 'plain', 'keyed', 'notes', 'payments'], { ...FUNCTIONS, order: ORDER_FUNCTION, sell: SELL });
   await site.cli('db', 'insert', 'items', '{"_id": "tea"}');
-  await site.cli('env', 'create', OLDER);
-  await site.cli('policy', 'preset', 'production', '--env', OLDER);
-  await fill(OLDER, wechat, ['payments'], FUNCTIONS);
-  assert.equal((await policyOf(OLDER)).compatibility, 'none');
 
   await site.cli('init', SAMPLE, '--env', 'sample', '--url', PUBLIC_URL);
   const client = fs.readFileSync(filesIn(SAMPLE).find((file) => file.endsWith('/wx-cloud.js')), 'utf8');
@@ -115,14 +108,14 @@ async function assertForgeriesRefused({ env }) {
   }
 }
 
-async function upgrade(t, customers, buyers) {
+async function upgrade(t, customers, buyer) {
   const user = await signIn(site.env);
   const examine = async (routes) => {
     for (const route of routes) {
       t.diagnostic(`forwarding from node ${route.entry} to node ${route.leader}`);
       await assertForwarding(site, user, route);
     }
-    for (const buyer of buyers) await assertForgeriesRefused(buyer);
+    await assertForgeriesRefused(buyer);
   };
   await examine([{ entry: 1, leader: 2 }]);
   await site.cli('backup', 'create', '--all');
@@ -139,7 +132,7 @@ async function upgrade(t, customers, buyers) {
     await examine(ROUTES[at]);
   }
   const { level, available_level: available } = await site.value('cluster', 'upgrade', 'status');
-  assert.deepEqual([level, available, (await site.value('cluster', 'upgrade', 'finalize')).level], [5, 6, 6]);
+  assert.deepEqual([level, available, (await site.value('cluster', 'upgrade', 'finalize')).level], [6, 7, 7]);
   await examine([{ entry: 1, leader: 3 }]);
   await sleep(STAGE_MS);
 }
@@ -149,7 +142,7 @@ async function assertPreviousProjectDeploys() {
   await site.cli('env', 'create', 'sample');
   const env = { YUNBASE_TARGET: site.url, YUNBASE_ENV: 'sample', YUNBASE_SECRET_ID: site.secretId, YUNBASE_SECRET_KEY: site.secretKey };
   await succeed(PREVIOUS, ['deploy', SAMPLE], { env });
-  assert.deepEqual((await shop.rpc('Functions/Invoke', { env: 'sample', name: 'summary' })).result, { openid: '', total: 0, own: 0 });
+  assert.deepEqual((await shop.rpc('Functions/Invoke', { env: 'sample', name: 'checkout' })).result, { error: 'wechatOnly' });
 }
 
 async function assertPayments(t, buyer) {
@@ -158,7 +151,7 @@ async function assertPayments(t, buyer) {
   await retry(async () => assert.deepEqual((await site.ids('payments', buyer.env)).sort(), buyer.numbers.toSorted()), POLLING);
   const policy = await policyOf(buyer.env);
   const lists = Object.entries(policy).filter(([name]) => name.startsWith('callers.')).map(([name, list]) => [name.slice('callers.'.length), list]);
-  assert.deepEqual([policy.compatibility, Object.fromEntries(lists)], ['0.6', LISTS]);
+  assert.deepEqual(Object.fromEntries(lists), LISTS);
 }
 
 test('no call or watch fails, no notice is lost, and each order and write is stored once', async (t) => {
@@ -166,25 +159,23 @@ test('no call or watch fails, no notice is lost, and each order and write is sto
   t.after(() => wechat.close());
   const loadClient = await openShops(t, wechat);
   const customers = new Customers('load', [PUBLIC_URL], loadClient);
-  const buyers = [site.env, OLDER].map((env) => new Buyer(env, { url: PUBLIC_URL, loadClient, pay: wechat.pay }));
+  const buyer = new Buyer(site.env, { url: PUBLIC_URL, loadClient, pay: wechat.pay });
   const nginx = start('nginx', ['-e', 'stderr', '-c', configureNginx()]);
   t.after(() => {
     customers.leave();
-    for (const { wx } of buyers) wx.phone.close();
+    buyer.wx.phone.close();
     return nginx.stop('SIGTERM');
   });
   await nginx.ready(() => nginx.log.includes('start worker process'));
   await customers.enter();
   // These orders stay open until the upgrade is finalized.
-  for (const buyer of buyers) await buyer.order();
-  // The conversion leaves `shop` open because of this call.
-  await retry(async () => assert.notEqual(await site.cli('fn', 'logs', 'shop', '--env', OLDER), ''), POLLING);
+  await buyer.order();
 
   const end = new AbortController();
-  const load = [customers.visit(Number(YUNBASE_UPGRADE_RATE), end.signal, MIX), ...buyers.map((buyer) => buyer.buy(end.signal))];
-  await Promise.all([...load, upgrade(t, customers, buyers).then(() => end.abort())]).finally(() => end.abort());
+  const load = [customers.visit(Number(YUNBASE_UPGRADE_RATE), end.signal, MIX), buyer.buy(end.signal)];
+  await Promise.all([...load, upgrade(t, customers, buyer).then(() => end.abort())]).finally(() => end.abort());
 
-  for (const buyer of buyers) await assertPayments(t, buyer);
+  await assertPayments(t, buyer);
   assert.deepEqual(await site.findings(/pay_und|app_/), []);
   await assertPreviousProjectDeploys();
   const callsOf = (kind) => customers.calls.filter((call) => call.kind === kind);

@@ -2,7 +2,7 @@
 // Three nodes are upgraded one by one while clients, a Mini Program and a continuous backup use them.
 //
 // YUNBASE_PREVIOUS_BIN names the program of the previous release, which must have a lower feature level. Without it, a
-// variable makes this build stand in for that release: it then supports one level less, and speaks to other nodes as at that level.
+// variable makes this build stand in for that release: it then supports one level less.
 
 const assert = require('node:assert/strict');
 const { randomBytes } = require('node:crypto');
@@ -109,6 +109,13 @@ const reachesLevels = (...expected) => retry(async () => {
   assert.deepEqual([relative(level), relative(available), nodes.map((node) => relative(node.level))], expected);
 });
 
+/** Declares that the project needs this release, and returns the body of the response. */
+async function requireThisRelease() {
+  const headers = { authorization: `Bearer ${site.secretId}.${site.secretKey}`, 'content-type': 'application/json', connection: 'close' };
+  const body = JSON.stringify({ env: site.env, set: [{ name: 'compatibility', value: '0.8' }] });
+  return (await fetch(`${site.url}/yunbase.v1.Policies/UpdatePolicy`, { method: 'POST', headers, body })).text();
+}
+
 async function stopSafely(number) {
   await retry(() => site.cli('cluster', 'can-stop', String(number)));
   await stop(site.nodes[number - 1]);
@@ -160,9 +167,8 @@ test('until then a node can go back, and the previous release reads the backup',
   await replace(3, NEXT);
   await reachesLevels(0, 1, [1, 1, 1]);
   await archived();
-  assert.equal(backupFormat(), 5);
-  const asked = { method: 'POST', headers: { authorization: `Bearer ${site.secretId}.${site.secretKey}`, 'content-type': 'application/json' }, body: '{"readOnly": true}' };
-  assert.match(await (await fetch(`${site.url}/yunbase.v1.Cluster/CreateKey`, asked)).text(), /a read-only key needs feature level 6, but the cluster is at 5/);
+  assert.equal(backupFormat(), 6);
+  assert.match(await requireThisRelease(), /needs feature level 7, but the cluster is at 6/);
   await replace(1, PREVIOUS);
   await reachesLevels(0, 0, [0, 1, 1]);
 });
@@ -173,6 +179,7 @@ test('afterwards the previous release refuses to start', async () => {
   site.binary = NEXT.binary;
   const { level } = await site.value('cluster', 'upgrade', 'finalize');
   await reachesLevels(1, 1, [1, 1, 1]);
+  assert.match(await requireThisRelease(), /"preset"/);
   await stopSafely(1);
   const refused = start(PREVIOUS.binary, ['serve', '--config', site.nodes[0].config], PREVIOUS.env);
   await retry(() => assert.match(refused.log, new RegExp(`cluster is at feature level ${level}, but this release supports levels up to ${firstLevel}`)));
@@ -193,7 +200,6 @@ test('no client has seen an error, and each request took effect once', async (co
 
 test('the backup restores the present, and a moment before the upgrade', async () => {
   await archived();
-  await retry(() => assert.equal(backupFormat(), 6));
   await site.cli('backup', 'verify', '--all');
   await site.cli('backup', 'restore', '--as', 'after', '--yes');
   for (const name of ['counters', 'posts']) assert.deepEqual(await site.documents(name, 'after'), await site.documents(name));

@@ -144,7 +144,7 @@ for (const [release, added] of Object.entries(RELEASES)) {
     });
     after(() => server?.kill());
 
-    test('the level has risen by itself if it was below 5', async () => {
+    test('the level has risen by itself if it was below 6', async () => {
       const { level, availableLevel } = await rpc('Upgrades/GetUpgradeStatus');
       assert.equal(level, added.level ?? availableLevel);
     });

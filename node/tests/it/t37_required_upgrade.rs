@@ -1,18 +1,18 @@
-//! A cluster of release 0.5.0 is upgraded. This build stands in for that release, at its feature level.
+//! A cluster below the required feature level is upgraded. This build stands in for the earlier release, at its feature level.
 
 use serde_json::Value;
+use yunbase_base::cluster::lifecycle::REQUIRED_LEVEL;
 use yunbase_docdb::manage::LEVEL;
 
 use crate::hosts::{Hosts, eventually, get};
 
-const OLD_LEVEL: u32 = 4;
 const S3_ADDRESS: &str = "127.0.0.1:21590";
 const UNAVAILABLE: &str = "HTTP/1.1 503";
 
 /// A cluster of the old release with one document, whose nodes have all been stopped.
-fn stopped_cluster(port: u16, nodes: u16) -> Hosts {
+fn stopped_cluster(port: u16, nodes: u16, old_level: u32) -> Hosts {
     let mut hosts = Hosts::new(port);
-    hosts.level = OLD_LEVEL;
+    hosts.level = old_level;
     hosts.configure_founder("");
     hosts.start(1);
     let token = hosts.result(1, &["cluster", "token"]);
@@ -22,7 +22,7 @@ fn stopped_cluster(port: u16, nodes: u16) -> Hosts {
     }
     hosts.result(1, &["db", "collection", "create", "things", "--env", "demo"]);
     hosts.result(1, &["db", "insert", "things", r#"{"a": 1}"#, "--env", "demo"]);
-    assert_eq!(level(&hosts), OLD_LEVEL);
+    assert_eq!(level(&hosts), old_level);
     (1..=nodes).for_each(|k| hosts.kill(k));
     hosts
 }
@@ -41,9 +41,10 @@ fn awaits(hosts: &Hosts, reason: &str) {
     });
 }
 
-/// The first write must have a history, which a group keeps only from level 5.
+/// The document must remain. The first write must have a history, which a group keeps only from level 5.
 fn assert_serves(hosts: &Hosts) {
     eventually("the end of the upgrade", || hosts.is_ready(1));
+    assert!(hosts.result(1, &["db", "find", "things", "--env", "demo"]).contains(r#""a":1"#));
     hosts.result(1, &["db", "insert", "things", r#"{"a": 2}"#, "--env", "demo"]);
     assert!(hosts.result(1, &["db", "history", "things", "--env", "demo", "-o", "json"]).contains("insert"));
     assert_eq!(level(hosts), LEVEL);
@@ -54,7 +55,7 @@ fn assert_serves(hosts: &Hosts) {
 #[test]
 fn t37_a_node_serves_no_app_until_every_member_is_upgraded() {
     const REASON: &str = "node 2 runs an earlier release";
-    let mut hosts = stopped_cluster(21_500, 2);
+    let mut hosts = stopped_cluster(21_500, 2, REQUIRED_LEVEL - 1);
     let config = std::fs::read_to_string(hosts.config(1)).unwrap().replace("s3_address = \"\"", "");
     std::fs::write(hosts.config(1), format!("{config}\ns3_address = {S3_ADDRESS:?}")).unwrap();
     hosts.launch(2);
@@ -79,7 +80,7 @@ fn t37_a_node_serves_no_app_until_every_member_is_upgraded() {
     assert!(get(&hosts.http(1), "/healthz").starts_with("HTTP/1.1 200"));
     let status = hosts.operate(1, &["status"]);
     assert!(!status.status.success() && String::from_utf8_lossy(&status.stdout).contains(REASON), "{status:?}");
-    assert_eq!(level(&hosts), OLD_LEVEL);
+    assert_eq!(level(&hosts), REQUIRED_LEVEL - 1);
 
     hosts.kill(2);
     hosts.launch(2);
@@ -88,7 +89,7 @@ fn t37_a_node_serves_no_app_until_every_member_is_upgraded() {
 
 #[test]
 fn t37_a_dead_member_holds_the_upgrade_until_it_is_removed() {
-    let mut hosts = stopped_cluster(21_600, 3);
+    let mut hosts = stopped_cluster(21_600, 3, 4);
     hosts.level = LEVEL;
     hosts.launch(1);
     awaits(&hosts, "node 2 is unreachable, node 3 is unreachable");

@@ -53,8 +53,6 @@ class Cluster {
     return this.#add({
       bootstrap: true,
       bootstrap_env: ENV,
-      // The previous release, which the upgrade tests start, has another default.
-      ...(this.binary !== BINARY && { bootstrap_preset: 'production' }),
       bootstrap_secret_id: this.secretId,
       bootstrap_secret_key_file: write(`${this.port}/secret.key`, this.secretKey),
       ...settings,

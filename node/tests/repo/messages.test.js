@@ -38,7 +38,7 @@ const withoutTests = (text) => text.split(/^#\[cfg\(test\)\]\nmod \w+ \{/m)[0];
 
 const OF_OTHERS = "the text is another program's";
 const DISPLAY = 'only changes how the message is shown';
-const LEVEL_5 = 'translates for nodes below level 6';
+const STORED = 'release 0.6.0 stored the fact only in this text';
 const NO_MESSAGE = 'the text is a code, a value or the content of a file';
 /** The files that have such searches, how many, and why they are allowed. */
 const ALLOWED = {
@@ -50,7 +50,6 @@ const ALLOWED = {
   'client/js/src/proxied.ts': [1, OF_OTHERS],
   'client/js/src/task.ts': [1, OF_OTHERS],
   'client/js/src/transport.ts': [1, OF_OTHERS],
-  'client/proto/src/level5.rs': [6, LEVEL_5],
   'deploy/benchmarks/busy-day/phones.js': [1, NO_MESSAGE],
   'deploy/benchmarks/endurance/project.js': [1, OF_OTHERS],
   'deploy/benchmarks/endurance/report.js': [1, NO_MESSAGE],
@@ -73,7 +72,6 @@ const ALLOWED = {
   'node/commands/project/src/deploy/schema.rs': [1, NO_MESSAGE],
   'node/commands/project/src/init/sample/miniprogram/pages/shop/shop.js': [1, OF_OTHERS],
   'node/commands/pull/src/settings.rs': [1, OF_OTHERS],
-  'node/common/router/src/forward/level5/failure.rs': [7, LEVEL_5],
   'node/console/src/pages/data/documents/import/write.ts': [1, NO_MESSAGE],
   'node/console/src/pages/data/explain/plan.ts': [1, NO_MESSAGE],
   'node/console/src/pages/data/indexes/BuildError.tsx': [1, NO_MESSAGE],
@@ -85,6 +83,7 @@ const ALLOWED = {
   'node/services/repository/src/repository.rs': [1, OF_OTHERS],
   'node/services/senders/src/email.rs': [1, OF_OTHERS],
   'node/services/wechat/src/pay/vendor_orders.rs': [1, OF_OTHERS],
+  'node/services/wechat/src/records/old_reasons.rs': [3, STORED],
   'node/src/command/serve/raft_log.rs': [3, OF_OTHERS],
   'node/src/node/disk.rs': [1, OF_OTHERS],
   'node/workers/src/host.rs': [1, OF_OTHERS],

@@ -306,11 +306,7 @@ impl Export<'_> {
         let args = self.args;
         let mut options = Options { source: Source::find(self.known, collection), ..args.options() };
         if options.format == Format::Xlsx {
-            options.key = Box::pin(workbook_key::get(self.target, WorkbookKey::new_salt())).await?;
-            if options.key.is_none() {
-                self.progress
-                    .say(&format!("note: {}, so a merge of this one needs --ignore-base", workbook_key::UNSUPPORTED));
-            }
+            options.key = Some(Box::pin(workbook_key::get(self.target, WorkbookKey::new_salt())).await?);
         }
         let current = self.checkpoint.current.take();
         let current = current.filter(|current| current.collection == collection);

@@ -103,17 +103,10 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
                 read_only,
             };
             let key = management.create_key(request).await?;
-            // A node of 0.6.0 ignores the field, and creates a key with full rights.
-            if read_only && !key.read_only {
-                management.delete_key(DeleteKeyRequest { secret_id: key.secret_id }).await?;
-                let message =
-                    "the node is too old to create a read-only key; upgrade all nodes and finalize the upgrade";
-                return Err(CliError::new(Exit::Unsafe, message));
-            }
             let mut printed = json!({
                 "secret_id": key.secret_id, "secret_key": key.secret_key, "environment": env,
             });
-            if read_only {
+            if key.read_only {
                 printed["read_only"] = true.into();
             }
             if !key.session_token.is_empty() {

@@ -1,7 +1,6 @@
 //! `--triggers run|skip`: whether a bulk write or an import runs the change triggers of its collection.
 
 use clap::ValueEnum;
-use tonic::Code;
 use yunbase_client::Client;
 use yunbase_server_proto::{CheckTriggersRequest, TriggerRuns};
 
@@ -52,12 +51,7 @@ pub(crate) async fn check(
         triggers: choice.map(Triggers::name).unwrap_or_default().to_owned(),
     };
     let send = |mut node: Connection, request| async move { node.check_triggers(request).await };
-    match Connection::with_failover(target, request, send).await? {
-        Ok(response) => Ok(response.triggers),
-        // During an upgrade, a node may not have the method yet. It runs triggers, whatever the choice.
-        Err(status) if status.code() == Code::Unimplemented && choice != Some(Triggers::Skip) => Ok(Vec::new()),
-        Err(status) => Err(status.into()),
-    }
+    Ok(Connection::with_failover(target, request, send).await??.triggers)
 }
 
 /// Tells of the triggers that a dry run has found.

@@ -63,7 +63,7 @@ impl Interceptor for PeerAuth {
 /// Precedes the generation of the caller's address in `user-agent`, the one header that an endpoint adds to every request.
 const GENERATION_PREFIX: &str = "yunbase-generation/";
 
-/// The generation of the address of the process that has sent a request. Release 0.6.0 states none.
+/// The generation of the address of the process that has sent a request.
 pub fn generation_of(metadata: &MetadataMap) -> u64 {
     let agent = metadata.get("user-agent").and_then(|value| value.to_str().ok()).unwrap_or_default();
     agent.split(' ').find_map(|product| product.strip_prefix(GENERATION_PREFIX)?.parse().ok()).unwrap_or(0)

@@ -10,7 +10,7 @@ use yunbase_base::fitness::Fitness;
 use yunbase_base::functions::fence;
 use yunbase_base::transact::Step;
 use yunbase_consensus::{GroupId, NodeId};
-use yunbase_docdb_core::fence::{self as fenced, Conditions};
+use yunbase_docdb_core::fence::Conditions;
 use yunbase_docdb_core::limits::SESSION_WINDOW;
 use yunbase_docdb_core::manage;
 use yunbase_docdb_core::op::OpReply;
@@ -188,10 +188,7 @@ impl Router {
         request: &'a ForwardRequest,
         deadline: Instant,
     ) -> impl Future<Output = Result<ForwardResponse, ForwardError>> {
-        // A fence shows that the cluster has reached its level, even if this node has not learned of that yet.
-        let proven = if request.conditions.fence.is_some() { fenced::LEVEL } else { 0 };
-        let level = self.map.lifecycle().level().max(proven);
-        self.forward.call(node, level, request, deadline)
+        self.forward.call(node, request, deadline)
     }
 
     /// Sends a read-only request to the leader of the group, retrying until the deadline.

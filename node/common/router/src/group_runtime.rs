@@ -35,7 +35,7 @@ use crate::scans::{Origin, Scans};
 
 /// Pause between attempts at a barrier while there is no leader; a new one cuts it short.
 const BARRIER_PAUSE: Duration = Duration::from_millis(100);
-/// From this feature level on, every node can read a log with a hash chain.
+/// From this feature level on, every node can read a log with a hash chain. A held node may lead members that cannot.
 const HISTORY_CHECK_LEVEL: u32 = 6;
 
 /// What came of one attempt at a call.

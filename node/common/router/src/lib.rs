@@ -57,7 +57,6 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_consensus::{DiskRoom, GroupId, NodeId};
-use yunbase_docdb_core::bulk;
 use yunbase_docdb_core::manage::{self, Management};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_insight::Recorder;
@@ -224,20 +223,12 @@ impl Router {
         }
         if let Op::SetAccess { access, .. } = &call.op {
             // Only rules that can be evaluated are ever set.
-            let rules = Rules::parse(access)
-                .map_err(|error| Failure::new(ErrorCode::InvalidParam, error.to_string(), Retry::Never))?;
-            if rules.is_extended() && self.map.lifecycle().level() < yunbase_rules::access::EXTENDED_LEVEL {
-                let message =
-                    "these rules use syntax that nodes of the previous release cannot read; finalize the upgrade first";
-                return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
-            }
-        }
-        if matches!(call.op, Op::Rehearse(_))
-            && self.map.lifecycle().level() < bulk::LEVEL
-            && !self.has_replica_of(&call.env)
-        {
-            let message = "until the upgrade is finalized, only a node with a replica of the environment can check a write; use another node";
-            return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
+            let parsed = match call.caller {
+                // A restore sets rules that were stored before.
+                Caller::System => Rules::parse(access),
+                _ => Rules::parse_new(access),
+            };
+            parsed.map_err(|error| Failure::new(ErrorCode::InvalidParam, error.to_string(), Retry::Never))?;
         }
         if matches!(&call.op, Op::GetAccess { collection } if self.closes_without_rules(&call.env, collection)) {
             return Box::pin(self.access_or_closed(group, call)).await;
@@ -248,22 +239,12 @@ impl Router {
         if matches!(&call.op, Op::SetAccess { collection, .. } if collection == FILES) {
             Box::pin(self.make_files(group, &call)).await?;
         }
-        if let Some(expected) = conditional::expected_of(&call.op) {
-            return Box::pin(self.write_if_unchanged(group, call, expected)).await;
-        }
-        let call = self.with_choice_of_triggers(call)?;
-        Box::pin(self.run_write(group, &call)).await
-    }
-
-    /// The call, hidden from change triggers if its task asks for that.
-    fn with_choice_of_triggers(&self, call: Call) -> Result<Call, Failure> {
-        if !untriggered::applies_to(&call.op) {
-            return Ok(call);
-        }
-        if self.map.lifecycle().level() < bulk::LEVEL {
-            return Err(bulk::cannot_skip_triggers().into());
-        }
-        Ok(Call { op: Op::WithoutTriggers(Box::new(call.op)), ..call })
+        let op = match conditional::expected_of(&call.op) {
+            Some(revision) => Op::IfUnchanged { revision, op: Box::new(call.op) },
+            None if untriggered::applies_to(&call.op) => Op::WithoutTriggers(Box::new(call.op)),
+            None => call.op,
+        };
+        Box::pin(self.run_write(group, &Call { op, ..call })).await
     }
 
     /// Makes the collection of files, which else comes to be with the first file: rules may be set before. Its indexes come with

@@ -85,7 +85,9 @@ impl Writing<'_> {
         if call.op.is_read() {
             return self.router.read(self.group, call).await;
         }
-        let reply = self.router.run_write(self.group, &self.router.with_choice_of_triggers(call)?).await?;
+        let op =
+            if crate::untriggered::applies_to(&call.op) { Op::WithoutTriggers(Box::new(call.op)) } else { call.op };
+        let reply = self.router.run_write(self.group, &Call { op, ..call }).await?;
         let written = match &reply {
             OpReply::Inserted { ids } => ids.len() as u64,
             OpReply::Updated { modified, upserted_id, .. } => modified + u64::from(upserted_id.is_some()),

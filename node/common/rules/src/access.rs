@@ -14,8 +14,6 @@ use crate::parse::RuleError;
 /// Collections whose names begin so, or are just this, belong to the system.
 const SYSTEM: [&str; 2] = ["_sys", "_cluster"];
 
-/// The feature level from which every node reads `afterUpdate` and the whole syntax of expressions.
-pub const EXTENDED_LEVEL: u32 = 6;
 /// The rule for the result of an update.
 pub const AFTER_UPDATE: &str = "afterUpdate";
 
@@ -88,7 +86,6 @@ pub enum Rules {
 pub struct CustomRules {
     actions: [Rule; 4],
     after_update: Option<Rule>,
-    is_extended: bool,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -187,11 +184,6 @@ impl Rules {
             _ => None,
         }
     }
-
-    /// Whether only nodes of [`EXTENDED_LEVEL`] can read them.
-    pub fn is_extended(&self) -> bool {
-        matches!(self, Self::Custom(rules) if rules.is_extended)
-    }
 }
 
 impl CustomRules {
@@ -213,12 +205,7 @@ impl CustomRules {
         let read = Rule::parse(rule, "read")?.unwrap_or(Rule::Constant(false));
         let actions = [read, fine("create")?, fine("update")?, fine("delete")?];
         let after_update = Rule::parse(rule, AFTER_UPDATE)?;
-        let is_extended = after_update.is_some()
-            || actions
-                .iter()
-                .chain(&write)
-                .any(|rule| matches!(rule, Rule::When(expression) if expression.is_extended));
-        Ok(Self { actions, after_update, is_extended })
+        Ok(Self { actions, after_update })
     }
 }
 

@@ -14,8 +14,6 @@ pub struct Expression {
     pub source: Arc<str>,
     /// Its tree.
     pub root: Expr,
-    /// Whether it has syntax that nodes below [`crate::access::EXTENDED_LEVEL`] do not read.
-    pub is_extended: bool,
 }
 
 /// One part of an expression.

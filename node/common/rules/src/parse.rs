@@ -41,11 +41,11 @@ fn parse(source: &str) -> Result<Expression, Mistake> {
         });
     }
     let tokens = tokens(source, 0, source.len())?;
-    let mut parser = Parser { source, tokens, at: 0, depth: 0, nodes: 0, gets: 0, is_extended: false };
+    let mut parser = Parser { source, tokens, at: 0, depth: 0, nodes: 0, gets: 0 };
     let root = parser.or()?;
     let root = as_condition(root)?;
     parser.end("`&&`, `||` or the end")?;
-    Ok(Expression { source: Arc::from(source), root, is_extended: parser.is_extended })
+    Ok(Expression { source: Arc::from(source), root })
 }
 
 struct Parser<'a> {
@@ -55,7 +55,6 @@ struct Parser<'a> {
     depth: usize,
     nodes: usize,
     gets: usize,
-    is_extended: bool,
 }
 
 impl Parser<'_> {
@@ -188,7 +187,6 @@ impl Parser<'_> {
         let Some(operator) = self.comparison_operator() else {
             return Ok(left);
         };
-        self.is_extended |= self.is("===") || self.is("!==");
         self.at += 1;
         let right = as_value(self.value()?)?;
         if self.comparison_operator().is_some() {
@@ -269,7 +267,6 @@ impl Parser<'_> {
 
     /// The `.test(value)` after a regular expression.
     fn pattern_test(&mut self, start: usize, pattern: Pattern) -> Result<Expr, Mistake> {
-        self.is_extended = true;
         if !self.accept(".") || !matches!(self.peek(), TokenKind::Name(name) if name == "test") {
             return self.expected("`.test(...)` after the regular expression");
         }
@@ -282,7 +279,6 @@ impl Parser<'_> {
 
     /// The arguments of `changesOnly`.
     fn changes_only(&mut self) -> Result<Kind, Mistake> {
-        self.is_extended = true;
         self.expect("(")?;
         self.expect("[")?;
         let paths = self.deeper(Self::list)?.into_iter().map(|item| match item.kind {
@@ -354,7 +350,6 @@ impl Parser<'_> {
                 if path.is_empty() {
                     return self.expected(&format!("`.` and a field of `{name}`"));
                 }
-                self.is_extended |= path.iter().any(|step| matches!(step, Step::Name(name) if is_index(name)));
                 Kind::Doc(path)
             }
             "changesOnly" => self.changes_only()?,
@@ -422,7 +417,6 @@ impl Parser<'_> {
         if !self.is("+") {
             return Ok(first);
         }
-        self.is_extended = true;
         let mut pieces = vec![Piece::Value(first)];
         while self.accept("+") {
             pieces.push(Piece::Value(self.name_piece()?));
@@ -456,7 +450,6 @@ impl Parser<'_> {
             } else if self.accept("[") {
                 let key = as_value(self.deeper(Self::value)?)?;
                 self.expect("]")?;
-                self.is_extended |= !matches!(key.kind, Kind::Literal(Bson::String(_)));
                 match &key.kind {
                     Kind::Literal(Bson::String(name)) => name.clone(),
                     Kind::Literal(Bson::Int32(index @ 0..)) => index.to_string(),

@@ -10,13 +10,13 @@ export function asShown<M extends Method>(read: M, request: Request<M>): Conditi
   return ifUnchanged(queryClient.getQueryData([read, request]));
 }
 
-/** The condition that the thing to be changed is as it was in this answer. A node of an earlier release gives no revision. */
+/** The condition that the thing to be changed is as it was in this answer. */
 export function ifUnchanged(answer: unknown): Condition | undefined {
   const revision = revisionOf(answer);
   return revision === undefined ? undefined : { 'if-match': revision };
 }
 
-/** The condition that rules have this `version`, or that a collection has this `revision`. A node of an earlier release gives none. */
+/** The condition that rules have this `version`, or that a collection has this `revision`. */
 export function ifRevision(revision: number | undefined): Condition | undefined {
   return revision === undefined ? undefined : { 'if-match': `"${revision}"` };
 }

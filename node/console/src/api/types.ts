@@ -792,7 +792,7 @@ export interface CreateKeyRequest {
   env?: string | undefined;
   /** Lifetime of a temporary key, up to one week; 0 = the key is permanent. */
   temporaryHours?: number | undefined;
-  /** The key can only read documents and files. Needs feature level 6. Nodes of 0.6.0 ignore this field, so check the response. */
+  /** The key can only read documents and files. */
   readOnly?: boolean | undefined;
 }
 
@@ -995,7 +995,7 @@ export interface DeployFunctionsResponse {
   functions: FunctionInfo[];
   /** Nodes where the functions are not ready yet, and other warnings, one sentence each. */
   warnings: string[];
-  /** Whether no node can run functions, so that every call would fail. Nodes of 0.6.0 omit it. */
+  /** Whether no node can run functions, so that every call would fail. */
   noNodeRuns?: boolean | undefined;
 }
 
@@ -1977,7 +1977,7 @@ export interface GetBackupScheduleResponse {
   /** Absent if there is none. */
   schedule?: BackupSchedule | undefined;
   states: BackupState[];
-  /** Whether the schedule is paused. Absent without a schedule, and from nodes of 0.6.0. */
+  /** Whether the schedule is paused. Absent without a schedule. */
   paused?: boolean | undefined;
 }
 
@@ -3007,7 +3007,7 @@ export interface PayNotice {
   nextAttemptAtMs: number;
   /** Why the last delivery was not accepted. */
   lastError: string;
-  /** Whether a restore has gone back to a moment before its order, so that the app may have lost it. Nodes of 0.6.0 omit it. */
+  /** Whether a restore has gone back to a moment before its order, so that the app may have lost it. */
   laterOrder?: boolean | undefined;
 }
 
@@ -4432,7 +4432,6 @@ export interface StatusResponse {
   sentence: string;
   nodes: NodeStatus[];
   groups: GroupStatus[];
-  /** Nodes of 0.6.0 omit it. */
   condition?: ClusterCondition | undefined;
 }
 

@@ -31,7 +31,7 @@ use crate::manage;
 use crate::state::State;
 
 /// The feature level from which backlogs are kept.
-pub const LEVEL: u32 = 6;
+pub(crate) const LEVEL: u32 = 6;
 /// The system collection of an environment's change triggers. The database reads `trigger.collection` and `position` of each.
 pub const TRIGGERS: &str = "_sys.function_changes";
 

@@ -19,15 +19,8 @@ use crate::guard::Guard;
 use crate::history::Author;
 use crate::value::decode_value;
 
-/// The feature level from which a partial write is stored as such, and a write can skip triggers.
-pub const LEVEL: u32 = 6;
-
-/// The refusal of a write without triggers below [`LEVEL`].
-pub fn cannot_skip_triggers() -> Error {
-    Error::invalid(format!(
-        "skipping triggers needs feature level {LEVEL}; finalize the upgrade first, or let them run"
-    ))
-}
+/// The feature level from which a partial write is stored as such.
+pub(crate) const LEVEL: u32 = 6;
 
 /// Names the document with the encoded `id` in its error.
 pub(crate) fn at_document(error: Error, id: &[u8], guard: Option<&Guard>) -> Error {

@@ -52,7 +52,7 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
 pub use self::answer::Answer;
-pub use self::effects::{CAUSES_LEVEL, Cause, Effects, Trace, Write};
+pub use self::effects::{Cause, Effects, Trace, Write};
 pub use self::erasure::{Erased, Traces};
 pub use self::list::{DocumentChange, DocumentChanges, Operation, Operations, Order, Search};
 pub use self::person::Person;
@@ -153,9 +153,9 @@ pub enum Request {
         /// A trigger is behind if it has not passed a change from before this time.
         before_ms: i64,
     },
-    /// Answered by [`Effects`], which cover the whole environment of the collection. From [`CAUSES_LEVEL`].
+    /// Answered by [`Effects`], which cover the whole environment of the collection.
     Effects(Vec<Cause>),
-    /// Answered by a [`Reversal`]. From [`CAUSES_LEVEL`].
+    /// Answered by a [`Reversal`].
     Reversal(Extent),
     /// Like `Plan`, but a document that would get back one of these ids is a conflict. From feature level 6.
     GuardedPlan {
@@ -171,7 +171,7 @@ pub enum Request {
 /// A write that concerns a collection's history. Variants are only ever appended.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Step {
-    /// Reverts the candidates of a [`Plan`] below feature level 6. Answered by [`Reverted`].
+    /// Reverts the candidates of a [`Plan`]. Only logs from below feature level 6 have it. Answered by [`Reverted`].
     Undo {
         /// The undo as an operation.
         author: Author,

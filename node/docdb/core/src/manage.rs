@@ -29,9 +29,9 @@ use crate::write::Failure;
 /// indexes exist, and writes use the corrected query semantics. From level 2, new text indexes separate letters from
 /// digits, and writes sort place names by their own readings. From level 4, automatic indexes exist. From level 5,
 /// the collections of apps have a history. From level 6, it records large arrays in part, and changes outlive the change log
-/// until their triggers have handled them.
+/// until their triggers have handled them. From level 7, a number is stored as the type that its validator names.
 /// Levels 2 to 6 also enable formats outside the database.
-pub const LEVEL: u32 = 6;
+pub const LEVEL: u32 = 7;
 
 const DROPPED_PREFIX: &str = "_dropped/";
 const RESTORE_PREFIX: &str = "_restoring/";

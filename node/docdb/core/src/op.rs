@@ -275,7 +275,7 @@ pub enum Op {
     },
     /// A write that only the node itself may issue.
     Manage(Box<ManageOp>),
-    /// What an update or a removal would do. Only reads. Forwarded from feature level 6.
+    /// What an update or a removal would do. Only reads.
     Rehearse(Box<Rehearsal>),
     /// An insert, update or removal that change triggers do not see. Only the router makes it. From feature level 6.
     WithoutTriggers(Box<Op>),

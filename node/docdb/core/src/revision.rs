@@ -12,9 +12,6 @@ use crate::state::State;
 use crate::statistics;
 use crate::transaction::fingerprint;
 
-/// The feature level from which apply checks the condition.
-pub const LEVEL: u32 = 6;
-
 /// Whether `op` can have a condition.
 pub fn applies_to(op: &Op) -> bool {
     matches!(
@@ -37,12 +34,12 @@ pub fn of(described: &RawDocument) -> u64 {
 }
 
 /// Whether `expected` names the rules of this version. Files have rules before they have a collection, so 0 names unset rules.
-pub fn names_rules(expected: u64, version: u64, is_unset: bool) -> bool {
+fn names_rules(expected: u64, version: u64, is_unset: bool) -> bool {
     expected == version || (expected == 0 && is_unset)
 }
 
 /// The refusal of a change whose condition is false.
-pub fn changed(collection: &str) -> Error {
+fn changed(collection: &str) -> Error {
     Error::new(
         ErrorCode::RevisionChanged,
         format!("collection `{collection}` has changed since it was read; read it again and repeat your change"),

@@ -5,9 +5,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::raw_bson;
 
-/// The feature level from which all nodes know [`TriggerKind::Enter`].
-pub const ENTER_LEVEL: u32 = 6;
-
 /// A class of changes. Variants are only ever appended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TriggerKind {

@@ -19,7 +19,7 @@ use crate::database::Database;
 use crate::dry_run::{has_patterns, rehearse};
 use crate::error::{Error, ErrorCode, Result};
 use crate::executor;
-use crate::fence::{self, Conditions};
+use crate::fence::Conditions;
 use crate::filter::{Filter, FilterContext};
 use crate::guard::Guard;
 use crate::history::{self, Author};
@@ -140,8 +140,7 @@ impl WritePlan {
         self
     }
 
-    /// Holds each of its commands to `conditions`. A fence exists only in a cluster that has reached [`fence::LEVEL`], so it applies even
-    /// if this group is still about to learn of that.
+    /// Holds each of its commands to `conditions`.
     #[must_use]
     pub fn with_conditions(mut self, conditions: Conditions) -> Self {
         self.conditions = conditions;
@@ -256,9 +255,6 @@ impl WritePlan {
         if let Some(outcome) = self.outcome.take() {
             return Ok(Some(Step::Done(outcome)));
         }
-        if !self.runs_triggers && database.level() < bulk::LEVEL {
-            return Err(bulk::cannot_skip_triggers());
-        }
         let _semantics = semantics::Scope::of_level(database.level());
         let budget = Budget { documents_examined_max: self.documents_examined_max, ..Budget::new(expired) };
         let op = self.plan(database, now_ms, &budget);
@@ -271,7 +267,7 @@ impl WritePlan {
             None => WriteOp::WithoutTriggers(Box::new(op)),
         };
         let is_keyed = self.session.is_some_and(SessionSequence::is_keyed);
-        let op = match self.conditions.age_ms.filter(|_| is_keyed && database.level() >= fence::LEVEL) {
+        let op = match self.conditions.age_ms.filter(|_| is_keyed) {
             Some(age_ms) => WriteOp::Repeated { age_ms, op: Box::new(op) },
             None => op,
         };

@@ -45,8 +45,6 @@ use self::rows::Rows;
 
 const FORMS: &str = "forms";
 const FORMS_PER_ENV_MAX: usize = 100;
-/// The feature level from which every node can read a form that has a reference.
-const REFERENCE_LEVEL: u32 = 6;
 /// Fits three pictures.
 const MESSAGE_BYTES_MAX: usize = 16 << 20;
 
@@ -180,18 +178,12 @@ impl FormService {
     }
 }
 
-#[tonic::async_trait]
 impl Forms for FormService {
     async fn set_form(&self, request: Request<proto::SetFormRequest>) -> Reply<proto::Form> {
         let given = request.get_ref().form.clone().unwrap_or_default();
         let call = self.authenticator.begin(&request, "Forms/SetForm", Action::RulesChange, &given.env).await?;
         let origin = call.origin.clone();
         let mut form = Form::checked(&given, self.map.env_identity(&given.env)).map_err(Status::invalid_argument)?;
-        if !form.references().is_empty() && self.map.lifecycle().level() < REFERENCE_LEVEL {
-            return Err(Status::failed_precondition(format!(
-                "a field of kind `reference` needs feature level {REFERENCE_LEVEL}; complete the upgrade with `yunbase cluster upgrade finalize`"
-            )));
-        }
         for name in &given.editors {
             let editor = self.editor(name).await?;
             if !form.editors.contains(&editor) {

@@ -28,7 +28,6 @@ use yunbase_insight::{InsightPeers, Recorder};
 use yunbase_net::status::status_of;
 use yunbase_policy::Enforcer;
 use yunbase_protocol::proto::{FunctionLogEntry, FunctionLogsRequest};
-use yunbase_router::forward::kind_of_peers_span;
 use yunbase_server_proto::traces_server::{Traces, TracesServer};
 use yunbase_server_proto::{
     GetTraceRequest, ListFailedRequestsRequest, ListFailedRequestsResponse, ListRefusalsRequest, ListRefusalsResponse,
@@ -80,23 +79,13 @@ impl TraceService {
         nodes
     }
 
-    /// Completes a peer's span during a rolling upgrade from a release without kinds.
-    fn add_kind(&self, span: &mut Span) {
-        if span.kind.is_empty()
-            && let Some(kind) = kind_of_peers_span(self.map.lifecycle().level(), &span.code, &span.message)
-        {
-            span.kind = kind.to_json();
-        }
-    }
-
     /// The spans of all nodes, one for each request.
     async fn gather(&self, query: &SpansRequest) -> Trace {
         let parts = of_peers(&self.others, query).await;
         let mut silent = self.other_nodes();
         let mut trace = self.recorder.traces.find(query, now_ms());
-        for (node, mut part) in parts {
+        for (node, part) in parts {
             silent.remove(&node);
-            part.spans.iter_mut().for_each(|span| self.add_kind(span));
             trace.spans.extend(part.spans);
             trace.omitted = trace.omitted.saturating_add(part.omitted);
         }
@@ -194,7 +183,6 @@ impl TraceService {
     }
 }
 
-#[tonic::async_trait]
 impl Traces for TraceService {
     async fn get_trace(&self, request: Request<GetTraceRequest>) -> Result<Response<Trace>, Status> {
         let (query, scope) = self.admit(&request, "Traces/GetTrace", &request.get_ref().env).await?;
@@ -248,9 +236,8 @@ impl Traces for TraceService {
         let mut silent = self.other_nodes();
         let mut spans = self.recorder.traces.refusals(env, now_ms());
         let mut notes = vec![self.recorder.traces.notes(env, now_ms())];
-        for (node, mut part, noted) in refusals_of_peers(&self.others, env).await {
+        for (node, part, noted) in refusals_of_peers(&self.others, env).await {
             silent.remove(&node);
-            part.iter_mut().for_each(|(span, _)| self.add_kind(span));
             spans.extend(part);
             notes.push(noted);
         }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use yunbase_auth::keys::was_revoked;
 use yunbase_auth::operators::records::{OPERATORS, OperatorRecord};
 use yunbase_base::call::{Failure, KeyDirectory as _, Retry};
-use yunbase_base::cluster::records::{KEYS, KeyRecord, READ_ONLY_KEY_LEVEL, REVOKED_KEYS};
+use yunbase_base::cluster::records::{KEYS, KeyRecord, REVOKED_KEYS};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::names::{APPSECRET, FILES_URL, OUTSIDE_CALLS, TRIGGERS};
 use yunbase_base::policy::{POLICIES, Policy, PolicyRecord};
@@ -25,7 +25,7 @@ pub(super) struct Settings {
     pub(super) cluster_id: String,
     /// Permanent keys: those of the environment, or those for all environments.
     keys: Vec<KeyRecord>,
-    /// They are not in `keys`, where release 0.6.0 would take them for keys with full rights.
+    /// Format 6 stores them apart from `keys`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     read_only_keys: Vec<KeyRecord>,
     pub(super) policy: PolicyRecord,
@@ -42,9 +42,6 @@ pub(super) struct Settings {
     /// The history of the environment; empty in backups of releases before feature level 3.
     #[serde(default)]
     origin: String,
-    /// The feature level at which `policy` applied. It is part of the format, and only earlier releases read it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    level: Option<u32>,
     /// The other documents of the cluster that the table of state declares.
     #[serde(default)]
     documents: Carried,
@@ -92,7 +89,6 @@ impl LocalCluster {
             settings.operators = operators.into_iter().map(|kept| kept.record).collect();
             settings.environments = Some(map.environments.keys().cloned().collect());
         } else {
-            settings.level = Some(self.map.lifecycle().level());
             settings.policy = self.map.policy(env).unwrap_or_default().record(env);
             settings.aliases = self.map.aliases_of(env);
             settings.outranked = Some(self.outranked(env, &settings.aliases).await?);
@@ -119,15 +115,10 @@ impl LocalCluster {
 
     /// Adds the keys that neither exist nor were revoked.
     async fn import_keys(&self, keys: Vec<KeyRecord>, changes: &mut Changes) -> Result<(), Failure> {
-        let (store, level) = (self.store(), self.map.lifecycle().level());
+        let store = self.store();
         for key in keys {
             let exists = store.kept_one::<KeyRecord>(KEYS, &key.id).await?.is_some();
             if !exists && !was_revoked(&store, &key.id).await? {
-                if key.is_read_only && level < READ_ONLY_KEY_LEVEL {
-                    return Err(invalid(format!(
-                        "the backup has read-only keys, which need feature level {READ_ONLY_KEY_LEVEL}, but the cluster is at {level}; finalize the upgrade first"
-                    )));
-                }
                 let key = key.encrypted(self.map.active_master_key());
                 changes.add(KEYS, &key.id, &key)?;
             }

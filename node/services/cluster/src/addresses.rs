@@ -20,8 +20,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::timeout;
+use tonic::Status;
 use tonic::transport::Channel;
-use tonic::{Code, Status};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::identity::{DataDir, random_id};
 use yunbase_consensus::{Host, NodeId};
@@ -38,8 +38,6 @@ pub use self::start::{NodeRunsElsewhere, StartRefused};
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Longest wait for a member, which may have to probe or to sync.
 const CALL_TIMEOUT: Duration = Duration::from_secs(6);
-/// Stands for a process of release 0.6.0, which proves its node id with TLS but cannot name itself.
-const UNNAMED_PROCESS: &str = "unnamed";
 /// A file in the data directory of a process that a member has refused. Its address may lead to another server, although it listens there.
 const CONTESTED_FILE: &str = "contested";
 
@@ -172,10 +170,8 @@ impl Addresses {
     /// The process that answers as `node` at `address`.
     async fn probe(&self, node: NodeId, address: &str) -> Option<String> {
         let identify = async { self.connect(node, address).await?.identify(IdentifyRequest {}).await };
-        match timeout(PROBE_TIMEOUT, Box::pin(identify)).await.ok()? {
-            Ok(response) => Some(response.into_inner().process),
-            Err(status) => (status.code() == Code::Unimplemented).then(|| UNNAMED_PROCESS.to_owned()),
-        }
+        let response = timeout(PROBE_TIMEOUT, Box::pin(identify)).await.ok()?.ok()?;
+        Some(response.into_inner().process)
     }
 }
 

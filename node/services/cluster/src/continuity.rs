@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::OnceCell;
 use yunbase_base::call::{Failure, overloaded};
 use yunbase_base::clock::now_ms;
-use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, LevelRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::system_store::Changes;
 use yunbase_consensus::NodeId;
@@ -23,8 +22,6 @@ use crate::peer::PeerCalls;
 
 /// The id of the record. It lies beside the reports that nodes store at their start, whose ids are numbers.
 const ID: &str = "continuity";
-/// Below this level, a node may not know the record, and would miscount the events of a watch that has had its whole result.
-const LEVEL: u32 = 6;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Record {
@@ -84,10 +81,6 @@ impl Continuity {
     }
 
     async fn check(&self) -> Result<(), Failure> {
-        let level = self.store.kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL).await?;
-        if level.is_none_or(|kept| kept.record.level < LEVEL) {
-            return Ok(());
-        }
         let kept = self.store.kept_one::<Stored>(NODE_REPORTS, ID).await?;
         let (starts, mut changes) = (self.starts().await, Changes::default());
         if starts.is_empty() {

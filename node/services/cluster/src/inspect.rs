@@ -8,7 +8,6 @@ use yunbase_base::cluster::map::ClusterMap;
 use yunbase_base::fitness::{Fault, Fitness, Verdicts};
 use yunbase_consensus::NodeId;
 use yunbase_net::peer_proto::{AttacksReport, ChunksReport, FunctionsReport, InspectResponse, Replica};
-use yunbase_protocol::level5;
 use yunbase_protocol::proto::{
     AttacksStatus, ChunksStatus, ClusterCondition, FunctionsStatus, GroupStatus, NodeFault, NodeStatus,
     ProtectionStatus, ReplicaStatus, StatusResponse, SucceededAttack,
@@ -157,7 +156,7 @@ pub fn assemble(map: &ClusterMap, statements: &Statements) -> StatusResponse {
         }
     });
     let nodes: Vec<NodeStatus> = nodes.collect();
-    let full = statements.iter().filter(|(_, statement)| statement.as_ref().is_some_and(is_disk_full));
+    let full = statements.iter().filter(|(_, statement)| statement.as_ref().is_some_and(|one| one.is_disk_full));
     let full_nodes: Vec<u64> = full.map(|(node, _)| *node).collect();
     let (state, mut details) = judge(&nodes, &groups, &full_nodes, statements);
     let healthy = !matches!(state, Unavailable | Electing);
@@ -169,13 +168,6 @@ pub fn assemble(map: &ClusterMap, statements: &Statements) -> StatusResponse {
     let mut status = StatusResponse { cluster_id, healthy, sentence: String::new(), nodes, groups, condition };
     set_state(&mut status, state, &details);
     status
-}
-
-fn is_disk_full(statement: &InspectResponse) -> bool {
-    match statement.supported_level {
-        0 => statement.chunks.as_ref().is_some_and(|chunks| level5::is_disk_full(&chunks.problems)),
-        _ => statement.is_disk_full,
-    }
 }
 
 fn chunks_status(report: ChunksReport) -> ChunksStatus {
@@ -433,18 +425,12 @@ mod tests {
         let status = assemble(&map(), &one_down);
         assert!(status.healthy && status.sentence.starts_with("degraded: node 3"), "{}", status.sentence);
 
-        let problems = vec!["data_dir: the disk is full".to_owned()];
-        for report in [
-            InspectResponse { supported_level: 6, is_disk_full: true, ..statement(1) },
-            InspectResponse { chunks: Some(ChunksReport { problems, ..ChunksReport::default() }), ..statement(1) },
-        ] {
-            let mut full = all.clone();
-            full.insert(2, Some(report));
-            let status = assemble(&map(), &full);
-            assert!(status.sentence.starts_with("degraded: the disk is full on node 2,"));
-            let condition = status.condition.unwrap();
-            assert_eq!((condition.state.as_str(), condition.full_nodes), ("degraded", vec![2]));
-        }
+        let mut full = all.clone();
+        full.insert(2, Some(InspectResponse { is_disk_full: true, ..statement(1) }));
+        let status = assemble(&map(), &full);
+        assert!(status.sentence.starts_with("degraded: the disk is full on node 2,"));
+        let condition = status.condition.unwrap();
+        assert_eq!((condition.state.as_str(), condition.full_nodes), ("degraded", vec![2]));
 
         let leader_down = BTreeMap::from([(1, None), (2, Some(statement(1))), (3, Some(statement(1)))]);
         assert!(assemble(&map(), &leader_down).sentence.starts_with("electing"));

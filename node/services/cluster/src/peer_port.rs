@@ -23,9 +23,7 @@ use yunbase_net::addresses_proto::addresses_server::AddressesServer;
 use yunbase_net::connections::traffic::PeerSocket;
 use yunbase_net::joining_proto::joining_server::JoiningServer;
 use yunbase_net::lanes::Incoming;
-use yunbase_net::peer_proto::{
-    chunks_server, first_attempts_server, forward_server, functions_server, membership_server,
-};
+use yunbase_net::peer_proto::{chunks_server, forward_server, functions_server, membership_server};
 use yunbase_net::peers::PeerAuth;
 use yunbase_net::tls::NodeCertificates;
 use yunbase_router::forward::ForwardServer;
@@ -101,7 +99,6 @@ impl PeerPort {
         let chunks = chunks_server::ChunksServer::new(chunks)
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
-        let first_attempts = first_attempts_server::FirstAttemptsServer::new(functions.clone());
         let functions = functions_server::FunctionsServer::new(functions)
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
@@ -115,7 +112,6 @@ impl PeerPort {
             .add_service(self.for_members(chunks))
             .add_service(self.for_members(chunk_activity))
             .add_service(self.for_members(functions))
-            .add_service(self.for_members(first_attempts))
             .add_service(self.for_members(insight.into_server()));
         self.serve("bulk", lane, routes)
     }

@@ -13,7 +13,7 @@ use yunbase_auth::{Auth, keys};
 use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, KeyDirectory, REASON, REASON_UNSAFE};
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::cluster::records::{CLUSTER_ENV, READ_ONLY_KEY_LEVEL};
+use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::Preset;
@@ -141,7 +141,6 @@ fn not_removed(error: RemovalError) -> Status {
     }
 }
 
-#[tonic::async_trait]
 impl Cluster for ClusterService {
     async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusResponse>, Status> {
         let access = self.admit_to_see(&request, "Status", Action::ClusterView).await?;
@@ -221,12 +220,6 @@ impl Cluster for ClusterService {
     async fn create_key(&self, request: Request<CreateKeyRequest>) -> Result<Response<CreateKeyResponse>, Status> {
         let origin = self.authenticator.authorize_on_cluster(&request, "Cluster/CreateKey", Action::KeyChange).await?;
         let CreateKeyRequest { env, temporary_hours, read_only } = request.into_inner();
-        let level = self.map.lifecycle().level();
-        if read_only && level < READ_ONLY_KEY_LEVEL {
-            return Err(Status::failed_precondition(format!(
-                "a read-only key needs feature level {READ_ONLY_KEY_LEVEL}, but the cluster is at {level}; finalize the upgrade first"
-            )));
-        }
         let env = Some(env).filter(|env| !env.is_empty());
         if let Some(env) = &env
             && !self.keys.has_env(env)

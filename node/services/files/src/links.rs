@@ -44,9 +44,8 @@ pub struct Viewer {
     pub until_s: i64,
 }
 
-/// View tokens are signed for this in place of an environment, so that none is ever a valid URL signature.
-const VIEWERS: &str = ":viewers";
-/// Likewise for the view tokens that open only what every user may read.
+/// The view tokens that open only what every user may read are signed for this in place of an environment, so that none is ever a
+/// valid URL signature.
 const COMMON_VIEWERS: &str = ":common-viewers";
 /// Likewise for the view tokens that open a file only together with the signature of its path.
 const KEYED_VIEWERS: &str = ":keyed-viewers";
@@ -60,15 +59,6 @@ pub(crate) enum Reach {
     User,
     /// Those that every user may read.
     Common,
-}
-
-impl Reach {
-    fn label(self) -> &'static str {
-        match self {
-            Self::User => VIEWERS,
-            Self::Common => COMMON_VIEWERS,
-        }
-    }
 }
 
 /// What the right to write depends on.
@@ -121,18 +111,14 @@ impl Links {
         serde_json::from_slice(&payload).ok().filter(|_| is_signature_of(&key, path, signature))
     }
 
-    /// A view token that needs no signature; `None` until the node knows its cluster.
-    pub(crate) fn issue_viewer(&self, viewer: &Viewer, reach: Reach) -> Option<String> {
-        let payload = serde_json::to_vec(viewer).ok()?;
-        self.seal.seal(Kind::Download, reach.label(), &payload)
+    /// A view token that needs no signature, and has [`Reach::Common`]; `None` until the node knows its cluster.
+    pub(crate) fn issue_common_viewer(&self, viewer: &Viewer) -> Option<String> {
+        self.seal.seal(Kind::Download, COMMON_VIEWERS, &serde_json::to_vec(viewer).ok()?)
     }
 
     /// The content of such a token that any node has issued. The caller must check whether it has expired.
-    pub(crate) fn open_viewer(&self, token: &str) -> Option<(Viewer, Reach)> {
-        [Reach::Common, Reach::User].into_iter().find_map(|reach| {
-            let payload = self.seal.open(Kind::Download, reach.label(), token)?;
-            Some((serde_json::from_slice(&payload).ok()?, reach))
-        })
+    pub(crate) fn open_common_viewer(&self, token: &str) -> Option<Viewer> {
+        serde_json::from_slice(&self.seal.open(Kind::Download, COMMON_VIEWERS, token)?).ok()
     }
 
     /// A text that allows one file to be written; `None` until the node knows its cluster.

@@ -14,7 +14,7 @@ use yunbase_base::system_store::Scope;
 use crate::error::{StorageError, StorageResult};
 use crate::file_service::FileService;
 use crate::lasting::{LastingLinks, VerifiedLink};
-use crate::links::{Reach, Viewer};
+use crate::links::Viewer;
 use crate::metadata::ACL;
 use crate::path::FilePath;
 use crate::record::FileRecord;
@@ -31,8 +31,6 @@ const SKEW_S: i64 = 3600;
 pub(crate) const SIGNATURE_DIGITS: usize = 32;
 /// A user with more private files gets no key.
 const PRIVATE_FILES_MAX: usize = 32;
-/// Nodes below this feature level refuse view tokens that have a key.
-const KEYED_TOKEN_LEVEL: u32 = 6;
 
 pub(crate) const NEEDS_SIGNING_CLIENT: &str = "this needs a view token that signs each path; replace wx-cloud.js and wx-cloud.wxs in the app, or pass `signs` to storage.getViewToken";
 
@@ -71,16 +69,13 @@ pub async fn hosted_query(service: &FileService, scope: &Scope, record: &FileRec
 ///
 /// Whoever gets a URL has its token. One without a key therefore opens only what a stranger could read by signing in.
 pub fn view_token(service: &FileService, viewer: &Viewer, signs_paths: bool) -> StorageResult<Option<ViewToken>> {
-    let reach = if service.files.inner().map.lifecycle().level() < KEYED_TOKEN_LEVEL {
-        Reach::User
-    } else if signs_paths {
+    if signs_paths {
         return Ok(service.links.issue_keyed_viewer(viewer).map(|(token, key)| (token, Some(words_of(&key)))));
-    } else if matches!(viewer.user.login_type, LoginType::Wechat | LoginType::Anonymous) {
-        Reach::Common
-    } else {
+    }
+    if !matches!(viewer.user.login_type, LoginType::Wechat | LoginType::Anonymous) {
         return Err(StorageError::Denied(NEEDS_SIGNING_CLIENT.to_owned()));
-    };
-    Ok(service.links.issue_viewer(viewer, reach).map(|token| (token, None)))
+    }
+    Ok(service.links.issue_common_viewer(viewer).map(|token| (token, None)))
 }
 
 fn words_of(key: &[u8; 32]) -> Vec<u32> {

@@ -46,7 +46,6 @@ use crate::fences::{CallFence, Fences};
 use crate::hosts::Hosts;
 use crate::identity::{Identities, key_ids};
 use crate::in_use::InUse;
-use crate::level5::Level5;
 use crate::logs::{CallLog, OK};
 use crate::metrics::CallMetrics;
 use crate::packages::Packages;
@@ -78,7 +77,6 @@ pub(crate) struct Parts {
     pub(crate) identities: Identities,
     pub(crate) hosts: Hosts,
     pub(crate) runs: Runs,
-    pub(crate) level5: Level5,
     pub(crate) fences: Arc<Fences>,
     pub(crate) drain: Arc<Drain>,
     pub(crate) map: SharedMap,

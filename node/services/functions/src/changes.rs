@@ -56,7 +56,7 @@ use yunbase_base::state::ERASURES;
 use yunbase_base::system_store::unexpected;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::op::{Op, OpReply};
-use yunbase_docdb_core::trigger::{ENTER_LEVEL, TriggerKind};
+use yunbase_docdb_core::trigger::TriggerKind;
 
 pub(crate) use self::delivery::attempt;
 pub(crate) use self::environment::stored_triggers;
@@ -80,17 +80,6 @@ pub(crate) fn check(trigger: &ChangeTrigger) -> Result<(), String> {
         return Err(format!("retries must be between 0 and {RETRIES_MAX}"));
     }
     Matcher::new("", trigger).map(drop)
-}
-
-/// Refuses triggers that a node of the previous release would never run.
-pub(crate) fn check_level(triggers: &[ChangeTrigger], level: u32) -> Result<(), String> {
-    match triggers.iter().find(|trigger| trigger.parsed_kinds().contains(&TriggerKind::Enter)) {
-        Some(trigger) if level < ENTER_LEVEL => Err(format!(
-            "trigger `{}`: the kind `enter` needs feature level {ENTER_LEVEL}, but the cluster is at {level}; finalize the upgrade first",
-            trigger.name
-        )),
-        _ => Ok(()),
-    }
 }
 
 /// The current change log position of `env`, where a new trigger starts.

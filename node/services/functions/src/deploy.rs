@@ -133,7 +133,6 @@ impl Deployer {
         let mut owners = PathOwners::default();
         for Deployment { name, config, .. } in &deployments {
             owners.add(name, &config.http_paths)?;
-            changes::check_level(&config.changes, self.0.map.lifecycle().level()).map_err(refused)?;
         }
         let position = (self.0.position)(scope.env.clone()).await?;
         let moved = Box::pin(self.moved_triggers(scope, &deployments)).await?;

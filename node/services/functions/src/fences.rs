@@ -28,7 +28,6 @@ use yunbase_docdb_core::history::Reads;
 use yunbase_docdb_core::op::Op;
 use yunbase_workers::call::Observed;
 
-use crate::level5::{CONFIRMED_FOR, Confirmation};
 use crate::record::{RUNS, RunRecord};
 use crate::runs::taken_over;
 
@@ -38,6 +37,8 @@ const STALL: Duration = Duration::from_secs(1);
 const FAILING_STALL: Duration = Duration::from_secs(3);
 /// As long as the router lets the requests of an isolated node wait.
 const STALL_MAX: Duration = Duration::from_secs(4);
+/// A call that has waited longer does not share the barrier of its session check, which may predate another attempt.
+const BARRIER_AGE_MAX: Duration = Duration::from_millis(500);
 const POLL: Duration = Duration::from_millis(250);
 /// A poll that takes this long shows that the node was paused.
 const PAUSE_MIN: Duration = Duration::from_secs(2);
@@ -58,15 +59,14 @@ pub(crate) fn isolation_of(node: u64, map: SharedMap) -> IsIsolated {
     })
 }
 
-/// An attempt, as the record of its call names it.
+/// An attempt, as the record of its call names it. Nodes of release 0.7.0 require every field in a forwarded call.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Attempt {
     pub(crate) id: String,
     pub(crate) node: u64,
     pub(crate) number: i64,
-    /// What its writes carry. `None` below feature level 6.
-    #[serde(default)]
-    pub(crate) stamp: Option<Stamp>,
+    /// What its writes carry.
+    pub(crate) stamp: Stamp,
 }
 
 /// The fences of this node, by the hashes of their keys' ids.
@@ -84,7 +84,6 @@ pub(crate) struct CallFence {
     scope: Scope,
     store: SystemStore,
     is_isolated: IsIsolated,
-    confirmation: Confirmation,
     state: Mutex<State>,
 }
 
@@ -134,7 +133,6 @@ impl Fences {
             scope,
             store: self.store.clone(),
             is_isolated: self.is_isolated.clone(),
-            confirmation: Confirmation::default(),
             state: Mutex::default(),
         })
     }
@@ -166,10 +164,7 @@ impl Fences {
         let ((outcome, observed), was_paused) = noticing_pauses(attempt).await;
         let is_harmless = observed.is_repeatable || matches!(&outcome, Err(failure) if failure.retry == Retry::Safe);
         // Work that an unmarked attempt has left behind must still get past the fence.
-        let may_release = match fence.attempt.stamp {
-            Some(_) => is_harmless || fence.is_marked(),
-            None => is_harmless || fence.check().await.is_ok(),
-        };
+        let may_release = is_harmless || fence.is_marked();
         let mut state = fence.state.lock();
         let is_suspect = match &outcome {
             // The function may have caught the error of a query.
@@ -241,19 +236,15 @@ impl CallFence {
 
     /// Whether the call has no record, so that a first attempt may start. The read shares the barrier of the caller's session check.
     pub(crate) async fn is_first(&self, arrived: Instant) -> Result<bool, Failure> {
-        let since = match arrived.elapsed() < CONFIRMED_FOR {
+        let since = match arrived.elapsed() < BARRIER_AGE_MAX {
             true => arrived,
             false => Instant::now(),
         };
-        let is_first = Box::pin(self.record(since)).await?.is_none();
-        if is_first {
-            self.confirmation.note(since);
-        }
-        Ok(is_first)
+        Ok(Box::pin(self.record(since)).await?.is_none())
     }
 
     /// The call's record as of `since` or later.
-    pub(crate) async fn record(&self, since: Instant) -> Result<Option<RunRecord>, Failure> {
+    async fn record(&self, since: Instant) -> Result<Option<RunRecord>, Failure> {
         let read = Box::pin(self.store.get::<RunRecord>(&self.scope, RUNS, &self.attempt.id));
         let mut read = pin!(shared_barrier::read_since(since.into_std(), read));
         let mut waited = Duration::ZERO;
@@ -299,12 +290,6 @@ impl CallFence {
     pub(crate) fn take_reads(&self) -> Option<Reads> {
         self.state.lock().reads.take()
     }
-
-    /// Notes that the call belongs to another attempt, and returns the failure for this one's requests.
-    pub(crate) fn supersede(&self) -> Failure {
-        self.state.lock().verdict.get_or_insert(Verdict::Superseded);
-        taken_over()
-    }
 }
 
 impl Fence for CallFence {
@@ -314,7 +299,6 @@ impl Fence for CallFence {
             match verdict {
                 Some(Verdict::Superseded | Verdict::Abandoned) => Err(taken_over()),
                 Some(Verdict::Released) => Ok(()),
-                None if self.attempt.stamp.is_none() => Box::pin(self.confirmation.renew(self)).await,
                 // Only the duration of the read matters.
                 None if (self.is_isolated)() => Box::pin(self.record(Instant::now())).await.map(drop),
                 None => Ok(()),
@@ -325,7 +309,7 @@ impl Fence for CallFence {
     fn mark(self: Arc<Self>) -> BoxFuture<'static, Result<(), Failure>> {
         Box::pin(async move {
             self.check().await?;
-            if self.attempt.stamp.is_none() || self.is_marked() {
+            if self.is_marked() {
                 return Ok(());
             }
             // A transaction without writes has no effect but its mark.
@@ -337,7 +321,7 @@ impl Fence for CallFence {
     }
 
     fn stamp(&self, env: &str) -> Option<&Stamp> {
-        self.attempt.stamp.as_ref().filter(|_| env == self.scope.env)
+        (env == self.scope.env).then_some(&self.attempt.stamp)
     }
 
     fn note_write(&self) {
@@ -356,7 +340,7 @@ impl Fence for CallFence {
 
     fn note_failure(&self, failure: &Failure) {
         if failure.database_kind() == Some(&ErrorKind::Superseded) {
-            self.supersede();
+            self.state.lock().verdict.get_or_insert(Verdict::Superseded);
         } else if failure.retry != Retry::Never
             || matches!(
                 failure.known_code(),

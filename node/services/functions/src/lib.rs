@@ -32,7 +32,6 @@ mod held;
 mod hosts;
 mod identity;
 mod in_use;
-mod level5;
 mod logs;
 mod metrics;
 pub mod offline;

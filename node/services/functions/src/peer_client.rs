@@ -39,7 +39,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);
 /// A silent node times out after the sum of these, so a vanished machine cannot hold calls. This is longer than for document requests,
 /// because it aborts a function that may have run for minutes.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
-pub(crate) const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
+const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a node may take to be ready for new versions: it fetches their packages and starts workers.
 const PREPARE_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a node may take to learn what is live: less than a deploy's caller waits.
@@ -212,7 +212,7 @@ impl PeerClient {
 
     /// Returns once a peer is silent. It is asked once more, because a mistake would give up a running call, and a node that was itself
     /// paused has not heard from anyone.
-    pub(crate) async fn until_silent(&self, node: u64) {
+    async fn until_silent(&self, node: u64) {
         loop {
             if self.map.fitness().is_silent(node) {
                 let ping = tokio::time::timeout(LAST_PING_TIMEOUT, self.time_of(node)).await;
@@ -360,7 +360,7 @@ fn warning(text: String) -> PrepareFunctionsResponse {
 }
 
 /// Whether a call failed to connect, and so was never sent.
-pub(crate) fn is_unsent(status: &Status) -> bool {
+fn is_unsent(status: &Status) -> bool {
     let mut source = std::error::Error::source(status);
     while let Some(error) = source {
         if error.is::<hyper::Error>() {
@@ -390,7 +390,7 @@ fn request_of(call: &FunctionCall, context: &Context) -> Request<RunFunctionRequ
 fn forwarded(request: Request<RunFunctionRequest>) -> Result<(FunctionCall, Context), String> {
     let context = request.metadata().get_bin(CONTEXT);
     let context = context.and_then(|value| serde_json::from_slice::<Context>(&value.to_bytes().ok()?).ok());
-    let mut context = context.unwrap_or_default();
+    let mut context = context.ok_or("the forwarded call has no valid context")?;
     let mut call = call_of(request.into_inner())?;
     call.cause = context.cause;
     if let Some(key_id) = context.key_id.take() {
@@ -502,7 +502,6 @@ impl PeerFunctions {
     }
 }
 
-#[tonic::async_trait]
 impl Functions for PeerFunctions {
     async fn run(&self, request: Request<RunFunctionRequest>) -> Result<Response<RunFunctionResponse>, Status> {
         let (call, context) = forwarded(request).map_err(Status::invalid_argument)?;

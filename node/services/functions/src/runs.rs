@@ -55,8 +55,6 @@ type HasLeft = Box<dyn Fn(u64, i64) -> BoxFuture<'static, bool> + Send + Sync>;
 pub(crate) struct Claimed {
     pub(crate) attempt: i64,
     pub(crate) token: Arc<Token>,
-    /// Whether it replaces the claim of an attempt that may still be running.
-    pub(crate) is_takeover: bool,
 }
 
 /// How a call may be repeated.
@@ -203,7 +201,7 @@ impl Runs {
         loop {
             match self.claim(scope, call, terms, &token, &mut seen).await? {
                 Claim::Own(attempt) => {
-                    let running = run(Claimed { attempt, token: token.clone(), is_takeover: seen.is_some() });
+                    let running = run(Claimed { attempt, token: token.clone() });
                     return self.run(scope, call, terms.kind, (attempt, &token), running).await;
                 }
                 Claim::Ended(outcome) => return to_result(outcome),
@@ -219,16 +217,6 @@ impl Runs {
                 }
             }
         }
-    }
-
-    /// The stored outcome of `call`, if it has one.
-    pub(crate) async fn outcome(
-        &self,
-        scope: &Scope,
-        call: &FunctionCall,
-    ) -> Result<Option<Result<FunctionAnswer, Failure>>, Failure> {
-        let found = self.store.get::<RunRecord>(scope, RUNS, &id_of(call)).await?;
-        Ok(found.and_then(|found| found.record.outcome).map(to_result))
     }
 
     /// Stores the outcome of an attempt that ran without a claim; `false` if the call belongs to another attempt.

@@ -45,7 +45,6 @@ use crate::fences::{Fences, isolation_of};
 use crate::hosts::{self, Hosts};
 use crate::identity::Identities;
 use crate::in_use::InUse;
-use crate::level5::Level5;
 use crate::logs::CallLog;
 use crate::metrics::CallMetrics;
 use crate::packages::Packages;
@@ -215,7 +214,6 @@ impl NodeFunctions {
             runs: Runs::new(store.clone(), clock.clone(), node).with_silence(is_silent).with_peers(Box::new(has_left)),
             fences: Fences::new(store.clone(), isolation_of(node, map.clone())),
             drain: Arc::default(),
-            level5: Level5::default(),
             map: map.clone(),
             log: log.clone(),
             refusals: calls::Refusals::default(),

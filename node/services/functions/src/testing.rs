@@ -138,7 +138,6 @@ impl Kit {
             runs: Runs::new(store.clone(), documents.clone(), 1),
             fences: crate::fences::Fences::new(store.clone(), Arc::new(|| false)),
             drain: Arc::default(),
-            level5: crate::level5::Level5::default(),
             map: SharedMap::default(),
             log,
             refusals: calls::Refusals::default(),

@@ -184,7 +184,7 @@ impl Archive {
             }
             archive.chain.lineage.taken_by = TakenBy::Schedule;
             archive.unmerged.is_inherited = true;
-            repository.raise_format(live.level).await?;
+            repository.raise_format().await?;
             archive.anchor().await?;
             archive.backlog.load(&archive.chain).await?;
             archive.upload_backlog();
@@ -249,7 +249,7 @@ impl Archive {
     async fn read_earlier(&mut self, lock: &Lock, others: &[Chain]) -> Result<Earlier> {
         let live = self.copier.cluster.history(&self.chain.env, &[]).await?;
         let previous = others.iter().rfind(|one| one.head.origin == live.origin);
-        self.chain.repository.raise_format(live.level).await?;
+        self.chain.repository.raise_format().await?;
         let listing = Listing::read(&self.chain.repository, &self.chain.env, lock).await?;
         Earlier::read(&self.copier.cluster, listing, previous).await
     }
@@ -460,9 +460,6 @@ impl Archive {
         head.until_ms = head.until_ms.max(until_ms.min(read.began_ms));
 
         if let Some(settings) = self.chain.new_settings(&read.settings) {
-            // The upgrade may have been finalized while this backup was running.
-            let level = self.copier.cluster.history(&self.chain.env, &[]).await?.level;
-            self.chain.repository.raise_format(level).await?;
             let id = self.copier.object("settings", settings).await?;
             head.settings.push((read.began_ms, id));
         }

@@ -96,7 +96,7 @@ impl Retrying {
         let live = self.describe_history(request).await?;
         if live.level < REQUIRED_LEVEL {
             return Err(Error::Unsafe(format!(
-                "the cluster is at feature level {}, and this release needs level {REQUIRED_LEVEL}; upgrade the cluster, or use the command line of its release",
+                "the cluster is at feature level {}, and this release needs level {REQUIRED_LEVEL}; finalize or upgrade the cluster, or use the command line of its release",
                 live.level
             )));
         }

@@ -21,12 +21,6 @@ use yunbase_docdb_core::Position;
 /// The newest format.
 pub(crate) const VERSION: u32 = 6;
 
-/// The format in which a cluster at feature level `level` is backed up. Until an upgrade is finalized, the previous release
-/// must be able to read it.
-pub(crate) fn version_at(level: u32) -> u32 {
-    if level < yunbase_base::cluster::records::READ_ONLY_KEY_LEVEL { 5 } else { VERSION }
-}
-
 /// The name of an object.
 pub(crate) type Id = [u8; 32];
 

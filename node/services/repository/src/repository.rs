@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, Result};
-use crate::format::{Id, VERSION, version_at};
+use crate::format::{Id, VERSION};
 use crate::line::{Line, RateLimit};
 use crate::location::Location;
 use crate::pace::Pace;
@@ -150,11 +150,11 @@ impl Repository {
         self.config().await.map(drop)
     }
 
-    /// Marks the repository as having the format of feature level `level`. Releases that do not know the format refuse it.
-    pub(crate) async fn raise_format(&self, level: u32) -> Result<()> {
-        let (mut config, version) = (self.config().await?, version_at(level));
-        if config.version < version {
-            config.version = version;
+    /// Marks the repository as having the newest format. Releases that do not know it refuse it.
+    pub(crate) async fn raise_format(&self) -> Result<()> {
+        let mut config = self.config().await?;
+        if config.version < VERSION {
+            config.version = VERSION;
             self.store.put(&Path::from(CONFIG), config.encode().into()).await?;
         }
         Ok(())

@@ -14,7 +14,6 @@ pub(crate) mod check;
 mod deliveries;
 mod exclusion;
 mod former_names;
-mod level5;
 mod moves;
 mod names;
 mod orders;
@@ -32,7 +31,7 @@ use yunbase_base::functions::results::RUNS;
 use yunbase_base::system_store::{Scope, SystemStore, or_empty, raw};
 use yunbase_docdb_core::backlog::{Lag, TRIGGERS};
 use yunbase_docdb_core::fence::TOKEN;
-use yunbase_docdb_core::history::{CAUSES_LEVEL, Request};
+use yunbase_docdb_core::history::Request;
 use yunbase_docdb_core::manage::owner_of;
 use yunbase_docdb_core::op::{Op, UpdateOp};
 
@@ -71,10 +70,6 @@ pub struct GoingBack {
 }
 
 impl GoingBack {
-    fn knows_causes(&self) -> bool {
-        self.map.lifecycle().level() >= CAUSES_LEVEL
-    }
-
     async fn has_any(&self, collection: &str, filter: Document) -> Result<bool> {
         let first = self.store.page::<Document>(&self.scope, collection, filter, &[], Vec::new(), 1);
         Ok(!first.await?.records.is_empty())

@@ -1,5 +1,7 @@
 //! The system collections of this crate, and the records of payments in them.
 
+mod old_reasons;
+
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
@@ -8,7 +10,6 @@ use serde_json::Value;
 pub(crate) use yunbase_base::state::notices::{ABANDONED_MS, NOTICES};
 use yunbase_base::system_store::{Index, Layout};
 use yunbase_docdb_core::fence::NOTICES_BY_DUE;
-use yunbase_protocol::level5;
 
 /// The `cloud.openapi` methods that an environment has added.
 pub(crate) const METHODS: &str = "_sys.wechat_methods";
@@ -267,9 +268,6 @@ pub(crate) struct Notice {
     /// Since when it has been unknown whether the order has a refund.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) postponed_at_ms: Option<i64>,
-    /// Set for every pushed message, because a node of 0.6.0 would otherwise confirm a virtual payment without `ErrCode`.
-    #[serde(default)]
-    pub(crate) is_strict: bool,
     /// The function's answer to a pushed message, as JSON. Repetitions of the message get it too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) answer: Option<String>,
@@ -302,12 +300,12 @@ pub(crate) struct Notice {
 impl Notice {
     /// Whether its order was placed after the restored moment. Release 0.6.0 stored this only in the reason.
     pub(crate) fn has_later_order(&self) -> bool {
-        self.later_order.unwrap_or_else(|| level5::has_later_order(&self.last_error))
+        self.later_order.unwrap_or_else(|| old_reasons::has_later_order(&self.last_error))
     }
 
     /// Whether release 0.6.0 held it although some of its writes remain. Later releases refuse such a restore, or interrupt it.
     pub(crate) fn was_partly_undone_at_level5(&self) -> bool {
-        level5::has_other_writes(&self.last_error)
+        old_reasons::has_other_writes(&self.last_error)
     }
 
     /// Whether a restore, an undo or an interrupted call may have left data that its function does not expect.

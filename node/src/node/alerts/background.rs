@@ -94,9 +94,6 @@ async fn lags(documents: &SystemStore, scope: &Scope, before_ms: i64) -> Result<
 
 async fn observe_lags(map: SharedMap, documents: SystemStore) -> Observation {
     let mut found = Observation::default();
-    if map.lifecycle().level() < backlog::LEVEL {
-        return found;
-    }
     for scope in scopes(&map) {
         // Paused triggers are behind on purpose, so only the size of their backlog counts.
         let before_ms = match map.allows(&scope.env, TRIGGERS) {

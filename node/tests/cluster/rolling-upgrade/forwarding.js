@@ -1,5 +1,5 @@
 'use strict';
-// Uses each kind of request whose form between nodes changes with feature level 6: history, undo, management commands, transactions
+// Uses each kind of request that nodes forward to each other: history, undo, management commands, transactions
 // and errors. The outcomes must not depend on the releases of the node that gets a request and of the leader that it forwards to.
 
 const assert = require('node:assert/strict');

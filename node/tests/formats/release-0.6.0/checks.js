@@ -41,7 +41,6 @@ module.exports = {
   ...previous,
   backedUp: { ...previous.backedUp, ...added },
   cluster: { ...previous.cluster, ...added, ...history },
-  level: 5,
   lists: { ...previous.lists, [FUTURE_ENV]: { cashier: '@wechat', goods: '@wechat', receiver: '@wechat,dice' } },
   recoveryFile: recoveryFileIn(__dirname),
 };

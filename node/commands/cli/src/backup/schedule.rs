@@ -4,7 +4,6 @@ mod set;
 
 use clap::Subcommand;
 use serde_json::{Value, json};
-use yunbase_client::level5;
 use yunbase_client::proto::backups_client::BackupsClient;
 use yunbase_client::proto::{
     BackupSchedule, GetBackupScheduleRequest, GetBackupScheduleResponse, RemoveBackupScheduleRequest,
@@ -146,7 +145,7 @@ async fn show(management: &Management) -> Result<Printed, CliError> {
         "repository": schedule.repository,
         "folder_nodes": (!transfer.folder_nodes.is_empty()).then_some(&transfer.folder_nodes),
         "all": schedule.environments.is_empty(),
-        "paused": response.paused.unwrap_or_else(|| level5::is_paused(&response.states)),
+        "paused": response.paused.unwrap_or_default(),
         "continuous": schedule.continuous,
         "every_s": schedule.every_s,
         "keep_s": schedule.keep_s,

@@ -1,6 +1,5 @@
 //! Has the cluster check and record the merge that adds the new rows of an exported workbook.
 
-use tonic::{Code, Status};
 use yunbase_server_proto::{BeginMergeRequest, FinishMergeRequest};
 use yunbase_transfer::read::Additions;
 
@@ -22,20 +21,14 @@ pub(super) async fn begin(
     let request =
         BeginMergeRequest { env: target.env.clone(), workbook, rows, dry_run, collection: collection.to_owned() };
     let send = |mut node: Connection, request| async move { node.begin_merge(request).await };
-    unless_too_old(Connection::with_failover(target, request, send).await?)
+    Connection::with_failover(target, request, send).await??;
+    Ok(())
 }
 
 pub(super) async fn finish(target: &Environment, additions: &Additions) -> Result<(), CliError> {
     let Additions { workbook, rows, .. } = additions.clone();
     let request = FinishMergeRequest { env: target.env.clone(), workbook, rows };
     let send = |mut node: Connection, request| async move { node.finish_merge(request).await };
-    unless_too_old(Connection::with_failover(target, request, send).await?)
-}
-
-/// A node of the previous release keeps no records.
-fn unless_too_old<T>(outcome: Result<T, Status>) -> Result<(), CliError> {
-    match outcome {
-        Err(status) if status.code() != Code::Unimplemented => Err(status.into()),
-        _ => Ok(()),
-    }
+    Connection::with_failover(target, request, send).await??;
+    Ok(())
 }

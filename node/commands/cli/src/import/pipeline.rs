@@ -190,7 +190,7 @@ impl Import {
         if let Some(unrecorded) = &self.unrecorded
             && let Some(first) = batch.first_without_id()
         {
-            self.checkpoint.unfinished = unrecorded.begin(first).await?;
+            self.checkpoint.unfinished = Some(unrecorded.begin(first).await?);
             self.unrecorded = None;
             self.save()?;
         }

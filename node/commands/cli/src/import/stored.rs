@@ -102,11 +102,6 @@ impl Collection for Stored {
 
     fn workbook_key(&self, salt: &str) -> Result<WorkbookKey, Refusal> {
         let (target, salt) = (self.target.clone(), salt.to_owned());
-        self.wait(async move {
-            let key = Box::pin(workbook_key::get(&target, salt)).await?;
-            key.ok_or_else(|| {
-                CliError::failed(format!("{}; upgrade it, or use --ignore-base", workbook_key::UNSUPPORTED))
-            })
-        })
+        self.wait(async move { Box::pin(workbook_key::get(&target, salt)).await })
     }
 }

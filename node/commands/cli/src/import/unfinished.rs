@@ -7,7 +7,6 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use tonic::Code;
 use yunbase_server_proto::{BeginImportRequest, FinishImportRequest};
 use yunbase_transfer::read::{Findings, IdSeed, ImportKey};
 
@@ -48,8 +47,8 @@ impl SeededIds {
 
 impl Unrecorded {
     /// Records the import, or continues one of the same input. A stream cannot be read ahead, so it is known by `first`, its first
-    /// document without an `_id`. Returns `None` if the node is too old to keep records.
-    pub(super) async fn begin(&self, first: Bytes) -> Result<Option<Unfinished>, CliError> {
+    /// document without an `_id`.
+    pub(super) async fn begin(&self, first: Bytes) -> Result<Unfinished, CliError> {
         let path = self.path.clone();
         let is_stream = path.as_os_str() == "-" || !path.is_file();
         let reading = tokio::task::spawn_blocking(move || match is_stream {
@@ -63,11 +62,8 @@ impl Unrecorded {
             BeginImportRequest { env: self.target.env.clone(), collection: collection.clone(), key: key.clone() };
         // A repeated request finds the record of the first, and returns the same seed.
         let send = |mut node: Connection, request| async move { node.begin_import(request).await };
-        match Connection::with_failover(&self.target, request, send).await? {
-            Ok(response) => Ok(Some(Unfinished { collection, key, id_seed: response.id_seed, is_stream })),
-            Err(status) if status.code() == Code::Unimplemented => Ok(None),
-            Err(status) => Err(status.into()),
-        }
+        let response = Connection::with_failover(&self.target, request, send).await??;
+        Ok(Unfinished { collection, key, id_seed: response.id_seed, is_stream })
     }
 }
 

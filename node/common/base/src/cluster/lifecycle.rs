@@ -27,7 +27,7 @@ pub const RECOVERIES: &str = "recoveries";
 pub const FIRST_LEVEL: u32 = 1;
 
 /// The lowest level at which a node serves apps and runs background jobs. Only an apply may test for a level up to this one.
-pub const REQUIRED_LEVEL: u32 = 5;
+pub const REQUIRED_LEVEL: u32 = 6;
 
 /// The highest feature level that this process supports. Tests of upgrades set `YUNBASE_TEST_LEVELS_AHEAD` to stand in for a
 /// later release, or with a negative number for an earlier one.

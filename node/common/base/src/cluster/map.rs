@@ -237,12 +237,6 @@ impl SharedMap {
         self.changes.send_modify(|version| *version += 1);
     }
 
-    /// Makes it the map of a cluster at this feature level, without deleted environments or restores.
-    #[cfg(any(test, feature = "testing"))]
-    pub fn set_level(&self, level: u32) {
-        self.lifecycle.store(Arc::new(Lifecycle { level: Some(level), ..Lifecycle::default() }));
-    }
-
     /// The last change of group 0 that the map is known to reflect.
     pub fn position(&self) -> Position {
         *self.refreshes.position.lock()

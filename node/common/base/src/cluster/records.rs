@@ -112,13 +112,10 @@ pub struct KeyRecord {
     /// Of a temporary key: its end, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at_ms: Option<i64>,
-    /// Whether it can only read. Such a key exists only from [`READ_ONLY_KEY_LEVEL`].
+    /// Whether it can only read.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_read_only: bool,
 }
-
-/// The first feature level with read-only keys. A node of an earlier level would give them full rights.
-pub const READ_ONLY_KEY_LEVEL: u32 = 6;
 
 impl KeyRecord {
     /// The record with its secrets encrypted by `key`, if there is one and they are not encrypted yet.

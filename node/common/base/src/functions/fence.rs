@@ -22,7 +22,7 @@ pub trait Fence: Any + Send + Sync {
     /// it, and must not happen if it fails. It costs one write, or nothing if the attempt has already written.
     fn mark(self: Arc<Self>) -> BoxFuture<'static, Result<(), Failure>>;
 
-    /// What a write to `env` must carry. `None` if the call's record is in another environment, and below feature level 6.
+    /// What a write to `env` must carry. `None` if the call's record is in another environment.
     fn stamp(&self, _env: &str) -> Option<&Stamp> {
         None
     }

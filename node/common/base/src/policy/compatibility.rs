@@ -7,7 +7,7 @@ use super::names::COMPATIBILITY;
 /// What a new project declares.
 pub const OF_NEW_PROJECTS: &str = "0.6";
 /// The releases that a project can name, each with its feature level.
-const RELEASES: [(&str, u32); 2] = [("0.6", 5), ("0.7", 6)];
+const RELEASES: [(&str, u32); 3] = [("0.6", 5), ("0.7", 6), ("0.8", 7)];
 
 /// The feature level that a cluster must have for a project that names `release`.
 pub fn level_of(release: &str) -> Result<u32, String> {

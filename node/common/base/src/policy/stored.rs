@@ -2,7 +2,7 @@
 //!
 //! Releases before 0.7.0 protected the receivers of WeChat's events by searching their source, unless the policy had a
 //! `compatibility` of 0.6. A policy without that tag needs lists of callers before it may admit a user's call.
-//! `yunbase-functions` finds them. Release 0.6.0 understands a converted policy, so the conversion needs no feature level.
+//! `yunbase-functions` finds them.
 
 use std::collections::BTreeMap;
 

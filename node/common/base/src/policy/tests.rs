@@ -84,7 +84,7 @@ fn the_most_specific_invoke_rule_applies() {
 #[test]
 fn compatibility_is_only_checked() {
     let mut policy = Policy::new(Preset::Production);
-    for release in ["0.6", "0.7"] {
+    for release in ["0.6", "0.7", "0.8"] {
         policy.set(COMPATIBILITY, release).unwrap();
     }
     for bad in ["", "none", "0.5", "0.6.0", "99.0", "latest"] {

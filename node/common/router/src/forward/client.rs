@@ -18,7 +18,7 @@ use yunbase_net::peer_proto::forward_client::ForwardClient;
 use yunbase_net::peer_proto::{ForwardFrame, ForwardItem};
 use yunbase_net::peers::EndpointFactory;
 
-use super::codec::{ForwardRequest, ForwardResponse, Version, decode_response, encode_request};
+use super::codec::{ForwardRequest, ForwardResponse, decode, encode};
 
 /// Longest a connection attempt may take, which is three round trips between distant nodes: a dead host must not hold
 /// calls that another leader could serve.
@@ -53,16 +53,14 @@ impl ForwardPool {
         Self { endpoints, limits: StreamLimits::default(), streams: Mutex::new(HashMap::new()) }
     }
 
-    /// Sends `request` to node `to` and waits for its answer until `deadline`. `level` is the cluster's feature level.
+    /// Sends `request` to node `to` and waits for its answer until `deadline`.
     pub async fn call(
         &self,
         to: u64,
-        level: u32,
         request: &ForwardRequest,
         deadline: Instant,
     ) -> Result<ForwardResponse, ForwardError> {
-        let body =
-            encode_request(Version::at_level(level), request).map_err(|reason| ForwardError::NotSent(to, reason))?;
+        let body = encode(request).map_err(|reason| ForwardError::NotSent(to, reason))?;
         let stream = self.stream(to)?;
         let Ok(answer) = stream.waiting.wait() else {
             self.forget(to, &stream);
@@ -79,7 +77,7 @@ impl ForwardPool {
         }
         let answer = tokio::time::timeout_at(late, answer).await.unwrap_or(Err(ForwardError::Unknown(to)))?;
         // An answer that cannot be read says nothing about what happened.
-        decode_response(&answer, &request.body).map_err(|_| ForwardError::Unknown(to))
+        decode(&answer).map_err(|_| ForwardError::Unknown(to))
     }
 
     fn stream(&self, to: u64) -> Result<Arc<PeerStream>, ForwardError> {

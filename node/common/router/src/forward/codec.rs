@@ -1,7 +1,6 @@
 //! The messages of a forwarded call, and their versioned wire format. Both ends are nodes of one cluster.
 //!
-//! Nodes learn of a new feature level at different moments. A node therefore sends requests in the version of the level that
-//! it knows, reads every version, and responds in the version of the request.
+//! Nodes of the previous release read the same bytes during an upgrade, so these types and those inside them may only gain variants.
 
 use std::time::Duration;
 
@@ -19,11 +18,12 @@ use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_docdb_core::{Position, raw_bson};
 use yunbase_insight::traces::scans::Hint;
 
-use super::level5;
 use crate::index_waits::Patience;
 use crate::transactions::Key;
 
 const MAGIC: u8 = 0xf0;
+/// The second byte of a message. Clusters below feature level 6 have sent version 1.
+const VERSION: u8 = 2;
 /// A document of 16 MiB, its update and their frame.
 const MESSAGE_BYTES_MAX: u64 = 40 << 20;
 
@@ -36,13 +36,13 @@ pub struct ForwardRequest {
     pub group: u32,
     /// What to do there.
     pub body: ForwardBody,
-    /// What a write or a commit is held to. The form of level 5 has no room for them.
+    /// What a write or a commit is held to.
     pub conditions: Conditions,
     /// Who makes a write, for the history. It grants nothing.
     pub author: Option<Author>,
     /// A hash of the end user that the request runs for, if any. It grants nothing.
     pub requester: Option<u64>,
-    /// Whether its search may stop for an index. The form of level 5 has no room for it.
+    /// Whether its search may stop for an index.
     pub patience: Patience,
     /// Exactly-once name; always present for calls that change something.
     pub session: Option<SessionSequence>,
@@ -191,62 +191,13 @@ impl From<Failure> for ForwardResponse {
     }
 }
 
-/// The second byte of a message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Version {
-    /// The form of release 0.6.0.
-    Level5 = 1,
-    /// The types above, as they are.
-    Level6 = 2,
-}
-
-impl Version {
-    /// The newest version that all nodes of a cluster at this feature level read.
-    pub(super) fn at_level(level: u32) -> Self {
-        if level < 6 { Self::Level5 } else { Self::Level6 }
-    }
-
-    /// The version in which a message is read and answered. Every node can read the refusal of an unknown one.
-    pub(super) fn of(message: &[u8]) -> Self {
-        if message.get(1) == Some(&(Self::Level6 as u8)) { Self::Level6 } else { Self::Level5 }
-    }
-}
-
-pub(super) fn encode_request(version: Version, request: &ForwardRequest) -> Result<Vec<u8>, String> {
-    match version {
-        Version::Level5 => level5::encode_request(request),
-        Version::Level6 => encode(version, request),
-    }
-}
-
-pub(super) fn decode_request(bytes: &[u8]) -> Result<ForwardRequest, String> {
-    match Version::of(bytes) {
-        Version::Level5 => level5::decode_request(bytes),
-        Version::Level6 => decode(Version::Level6, bytes),
-    }
-}
-
-pub(super) fn encode_response(version: Version, response: ForwardResponse) -> Result<Vec<u8>, String> {
-    match version {
-        Version::Level5 => level5::encode_response(response),
-        Version::Level6 => encode(version, &response),
-    }
-}
-
-pub(super) fn decode_response(bytes: &[u8], request: &ForwardBody) -> Result<ForwardResponse, String> {
-    match Version::of(bytes) {
-        Version::Level5 => level5::decode_response(bytes, request),
-        Version::Level6 => decode(Version::Level6, bytes),
-    }
-}
-
-pub(super) fn options() -> impl bincode::Options {
+fn options() -> impl bincode::Options {
     bincode::DefaultOptions::new().with_fixint_encoding().reject_trailing_bytes().with_limit(MESSAGE_BYTES_MAX)
 }
 
 /// Encodes a message with its envelope.
-pub(super) fn encode<T: Serialize>(version: Version, message: &T) -> Result<Vec<u8>, String> {
-    let mut bytes = vec![MAGIC, version as u8];
+pub(super) fn encode<T: Serialize>(message: &T) -> Result<Vec<u8>, String> {
+    let mut bytes = vec![MAGIC, VERSION];
     options()
         .serialize_into(&mut bytes, message)
         .map_err(|error| format!("failed to encode a forwarded call: {error}"))?;
@@ -254,12 +205,14 @@ pub(super) fn encode<T: Serialize>(version: Version, message: &T) -> Result<Vec<
 }
 
 /// Decodes a message; refuses other versions, damage and trailing bytes.
-pub(super) fn decode<T: DeserializeOwned>(version: Version, bytes: &[u8]) -> Result<T, String> {
+pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     match bytes {
-        [MAGIC, found, body @ ..] if *found == version as u8 => {
+        [MAGIC, VERSION, body @ ..] => {
             options().deserialize(body).map_err(|error| format!("failed to decode a forwarded call: {error}"))
         }
-        [MAGIC, found, ..] => Err(format!("forwarded call has version {found}, which this node does not support")),
+        [MAGIC, found, ..] => Err(format!(
+            "a node has forwarded a call in version {found}, but the leader reads only version {VERSION}; start every node with the same release"
+        )),
         _ => Err("not a forwarded call".to_owned()),
     }
 }
@@ -282,14 +235,11 @@ mod tests {
             remaining_ms: 100,
             request_id: "r".into(),
         };
-        for version in [Version::at_level(5), Version::at_level(6)] {
-            let bytes = encode_request(version, &request).unwrap();
-            assert_eq!(Version::of(&bytes), version);
-            assert_eq!(decode_request(&bytes).unwrap(), request);
-            assert!(decode_request(&[&bytes[..], &[0]].concat()).is_err());
-            assert!(decode_request(&bytes[..bytes.len() - 1]).is_err());
-            assert!(decode_request(&[&[MAGIC, 99], &bytes[2..]].concat()).is_err());
-        }
-        assert!(decode_request(&[]).is_err());
+        let (bytes, read) = (encode(&request).unwrap(), decode::<ForwardRequest>);
+        assert_eq!(read(&bytes).unwrap(), request);
+        assert!(read(&[&bytes[..], &[0]].concat()).is_err());
+        assert!(read(&bytes[..bytes.len() - 1]).is_err());
+        assert!(read(&[&[MAGIC, 1], &bytes[2..]].concat()).is_err());
+        assert!(read(&[]).is_err());
     }
 }

@@ -12,7 +12,7 @@ use yunbase_net::multiplex::{StreamLimits, serve};
 use yunbase_net::peer_proto::forward_server::Forward;
 use yunbase_net::peer_proto::{ForwardFrame, ForwardItem};
 
-use super::codec::{ForwardRequest, ForwardResponse, Version, decode_request, encode_response};
+use super::codec::{ForwardRequest, ForwardResponse, decode, encode};
 
 /// Executes forwarded calls on this node.
 pub trait Leader: Send + Sync + 'static {
@@ -33,7 +33,6 @@ impl ForwardServer {
     }
 }
 
-#[tonic::async_trait]
 impl Forward for ForwardServer {
     type OpenStream = Pin<Box<dyn Stream<Item = Result<ForwardFrame, Status>> + Send>>;
 
@@ -52,12 +51,13 @@ impl Forward for ForwardServer {
             move |item: ForwardItem| {
                 let leader = leader.clone();
                 async move {
-                    let response = match decode_request(&item.body) {
+                    let response = match decode(&item.body) {
                         Ok(request) => leader.lead(request).await,
-                        Err(reason) => Failure::new(ErrorCode::InvalidParam, reason, Retry::Never).into(),
+                        // It must not pass for the outcome of the call, which an earlier attempt may have applied.
+                        Err(reason) => Failure::new(ErrorCode::ServerTimeout, reason, Retry::Safe).into(),
                     };
                     // An answer that cannot be encoded is left out; the caller takes it as unknown at its deadline.
-                    let body = encode_response(Version::of(&item.body), response).unwrap_or_default();
+                    let body = encode(&response).unwrap_or_default();
                     ForwardItem { id: item.id, body: body.into() }
                 }
             },

@@ -265,7 +265,6 @@ fn note_as_long(scans: &Scans) {
 #[tokio::test]
 async fn calls_on_any_node_pause_until_their_index_is_built() {
     let (pair, scans, held) = busy().await;
-    pair.far.router.map.set_level(6);
     let (mut calls, mut sent) = (Vec::new(), Vec::new());
     for side in [&pair.near, &pair.far] {
         for op in searches("orders") {

@@ -23,8 +23,6 @@ use crate::forward::codec::ForwardResponse;
 use crate::outcome::doubt;
 use crate::transactions::{CONFLICT, Open};
 
-/// Below this feature level, a node may ignore the session of a forwarded commit.
-const FORWARD_LEVEL: u32 = 6;
 /// Longest wait for the transaction's node. Giving up early is safe, and at worst makes the caller run the transaction again.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -53,16 +51,13 @@ impl Router {
 
     /// Commits, in the caller's session, a transaction that began on another node.
     pub(super) async fn commit_elsewhere(&self, node: NodeId, call: &TransactionCall) -> Result<OpReply, Failure> {
-        let mut may_have_arrived = false;
-        if self.map.lifecycle().level() >= FORWARD_LEVEL {
-            let deadline = call.deadline.min(Instant::now() + FORWARD_TIMEOUT);
-            match self.forward_step(node, call, deadline).await {
-                Ok(ForwardResponse::Replied(reply)) => return Ok(reply),
-                Ok(ForwardResponse::Failed(failure)) if failure.retry == Retry::Never => return Err(failure),
-                Err(ForwardError::NotSent(..)) => {}
-                Ok(_) | Err(ForwardError::Unknown(_)) => may_have_arrived = true,
-            }
-        }
+        let deadline = call.deadline.min(Instant::now() + FORWARD_TIMEOUT);
+        let may_have_arrived = match self.forward_step(node, call, deadline).await {
+            Ok(ForwardResponse::Replied(reply)) => return Ok(reply),
+            Ok(ForwardResponse::Failed(failure)) if failure.retry == Retry::Never => return Err(failure),
+            Err(ForwardError::NotSent(..)) => false,
+            Ok(_) | Err(ForwardError::Unknown(_)) => true,
+        };
         self.resolve_commit(call).await.map_err(|failure| doubt(failure, may_have_arrived))
     }
 

@@ -149,21 +149,3 @@ fn garbage_is_refused_and_never_more() {
         }
     }
 }
-
-#[test]
-fn syntax_that_older_nodes_lack_is_marked() {
-    let is_extended = |source: &str| Expression::parse(source).unwrap().is_extended;
-    assert!(!is_extended("doc['a'] == request.data.b.0 && get(`database.c.${auth.uid}`).d.0 != 1"));
-    for source in [
-        "doc.a === 1",
-        "doc.a !== 1",
-        "doc.a.0",
-        "request.data.a[0]",
-        "doc.a[auth.uid]",
-        "get('database.c.' + auth.uid).a",
-        "/a/.test(doc.a)",
-        "changesOnly([])",
-    ] {
-        assert!(is_extended(source), "{source}");
-    }
-}

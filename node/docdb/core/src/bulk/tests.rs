@@ -167,8 +167,4 @@ fn triggers_do_not_see_a_write_without_them() {
     assert_eq!((seen(), count(&shop, &doc! { "price": 200 })), (before, 2));
     shop.write(to_cents()).unwrap();
     assert_eq!(seen(), before + 3);
-
-    let old = Fixture::at_level_zero();
-    old.raise_level_to(LEVEL - 1);
-    assert_eq!(old.write(Op::WithoutTriggers(Box::new(to_cents()))), Err(cannot_skip_triggers()));
 }

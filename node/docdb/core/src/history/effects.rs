@@ -17,8 +17,6 @@ use crate::kv::Direction;
 use crate::manage::{is_restore_area, owner_of};
 use crate::read::Snapshot;
 
-/// The feature level from which every node gives operations their causes, and answers the requests about them.
-pub const CAUSES_LEVEL: u32 = 6;
 /// The bits of an operation's id that tell the calls of one cause apart.
 const CALL_BITS: u64 = (1 << 20) - 1;
 /// Far more than a payment callback writes.

@@ -1,7 +1,5 @@
 //! Tests of writes that come after a mistake or during its undo: filters, corrected counters, and busy documents.
 
-use std::assert_matches;
-
 use bson::{Bson, Document, doc};
 
 use super::tests::{Report, Shop, counting, insert, remove, undo_of, update};
@@ -46,17 +44,17 @@ fn the_write_tests_the_filter_again() {
 }
 
 #[test]
-fn below_level_6_an_undo_has_its_earlier_command_and_no_filter() {
+fn an_undo_in_a_log_of_level_5_is_applied() {
     let shop = Shop { fixture: Fixture::at_level_zero(), now_ms: 0.into() };
     shop.fixture.raise_level_to(LEVEL);
     shop.fixture.create(COLLECTION);
     shop.write(2, insert(&doc! { "_id": 0, "left": 120 })).unwrap();
     shop.set(1, 0, &doc! { "$set": { "left": 0 } });
-    let filtered = Undo { filter: raw(&doc! { "left": 0 }), ..undo_of(1) };
-    let plan = shop.plan(&filtered, &ByteBuf::new()).unwrap();
-    assert!(plan.step(&filtered, tests::author(9), true).is_err());
-    assert_matches!(plan.step(&undo_of(1), tests::author(9), true), Ok(Step::Undo { .. }));
-    shop.undo(&undo_of(1)).unwrap();
+    let undo = undo_of(1);
+    let candidates = shop.plan(&undo, &ByteBuf::new()).unwrap().candidates;
+    let (author, fields, resolutions) = (tests::author(9), undo.fields, undo.resolutions);
+    let step = Step::Undo { author, candidates, fields, resolutions, runs_triggers: true };
+    shop.write(0, step.into_op(COLLECTION)).unwrap();
     assert_eq!(left(&shop), [120]);
 }
 

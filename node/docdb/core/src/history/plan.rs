@@ -12,7 +12,7 @@ use super::layout::{self, FAMILY, Header, Revision};
 use super::page::{Effort, Start};
 use super::revert::{Case, Conflict, Reason, Resolutions, Selected, filtered};
 use super::trail::Trail;
-use super::undo::{CHECKED_LEVEL, Counts};
+use super::undo::Counts;
 use super::{Author, Person, Step, list};
 use crate::catalog::Collection;
 use crate::error::{Error, Result};
@@ -22,7 +22,6 @@ use crate::kv::{Direction, Family};
 use crate::limits::{STEP_BYTES_MAX, STEP_DOCUMENTS_MAX, UNDO_CHANGE_BYTES_MAX, UNDO_CHANGES_MAX};
 use crate::raw_bson;
 use crate::read::Snapshot;
-use crate::state::load_level;
 use crate::transaction::fingerprint;
 use crate::trigger::{Trigger, runs_for};
 use crate::write::stored_document;
@@ -85,7 +84,7 @@ pub struct Candidate {
     pub(super) fingerprint: Option<[u8; 32]>,
 }
 
-/// What the apply needs besides the candidates, from feature level 6.
+/// What the apply needs besides the candidates.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Basis {
     /// The number of the first change that the plan has not seen.
@@ -114,7 +113,7 @@ pub struct Plan {
     pub other_collections: Vec<String>,
     /// Where the next page begins; empty after the last.
     pub next: ByteBuf,
-    /// `None` below feature level 6.
+    /// Always present in a page. It is optional because nodes of release 0.7.0 encode it so.
     pub basis: Option<Basis>,
 }
 
@@ -123,16 +122,9 @@ impl Plan {
     pub fn step(&self, undo: &Undo, author: Author, runs_triggers: bool) -> Result<Step> {
         let (candidates, fields, resolutions) =
             (self.candidates.clone(), undo.fields.clone(), undo.resolutions.clone());
-        match self.basis.clone() {
-            Some(basis) => {
-                let filter = undo.filter.clone();
-                Ok(Step::CheckedUndo { author, candidates, fields, resolutions, runs_triggers, filter, basis })
-            }
-            None if undo.filter.is_empty() => Ok(Step::Undo { author, candidates, fields, resolutions, runs_triggers }),
-            None => Err(Error::invalid(format!(
-                "an undo with a filter needs feature level {CHECKED_LEVEL}, which tests the filter as it writes; complete the upgrade with `yunbase cluster upgrade finalize`"
-            ))),
-        }
+        let basis = self.basis.clone().ok_or_else(|| Error::internal("the plan of an undo has no basis"))?;
+        let filter = undo.filter.clone();
+        Ok(Step::CheckedUndo { author, candidates, fields, resolutions, runs_triggers, filter, basis })
     }
 }
 
@@ -180,7 +172,7 @@ pub(super) fn page(
     }
     planner.walk(&header, from)?;
     let basis = Basis { unseen: header.next, arrays: planner.arrays };
-    Ok(Plan { basis: (load_level(snapshot.view)? >= CHECKED_LEVEL).then_some(basis), ..planner.plan })
+    Ok(Plan { basis: Some(basis), ..planner.plan })
 }
 
 impl Planner<'_> {

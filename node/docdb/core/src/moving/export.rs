@@ -14,7 +14,7 @@ use crate::catalog::Collection;
 use crate::change_log::{self, ChangesError};
 use crate::codec::{self, Magic};
 use crate::database::Database;
-use crate::error::{Error, ErrorCode, Result};
+use crate::error::{Error, Result};
 use crate::keys::{self, Position};
 use crate::kv::{Direction, Family, KeyRange};
 use crate::limits::CHANGE_LOG_BYTES_MAX;
@@ -26,8 +26,6 @@ use crate::state::load_tally;
 /// Bytes read for a page from each of: rewritten keys, the first pass, and the change log.
 const PART_BYTES: usize = if cfg!(test) { 4 << 10 } else { 512 << 10 };
 const RECORD_OVERHEAD_BYTES: usize = 32;
-/// The feature level from which all replicas know [`Record::DeleteRange`].
-const DELETE_RANGE_LEVEL: u32 = 6;
 /// A copy that has not caught up with the rewritten keys after this many further pages is given up.
 const CATCH_UP_PAGES_MAX: usize = 10_000;
 
@@ -148,10 +146,6 @@ impl Export {
 
     /// Adds the deletion of a range of the index family to the page, and returns its size.
     fn delete_range(&mut self, range: &KeyRange) -> Result<usize> {
-        if self.database.level() < DELETE_RANGE_LEVEL {
-            let message = "a history was deleted while the environment was being copied; start the move again";
-            return Err(Error::new(ErrorCode::RequestFailed, message));
-        }
         let end = keys::split(&range.end).filter(|_| range.end.get(..8) == range.start.get(..8));
         let record =
             Record::DeleteRange(self.key(Family::Index, &range.start)?, end.map(|(_, rest)| ByteBuf::from(rest)));

@@ -9,7 +9,6 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::Scope;
-use yunbase_docdb_core::bulk;
 use yunbase_docdb_core::trigger::TriggerKind;
 use yunbase_protocol::proto::request::Op as Wire;
 use yunbase_server_proto::bulk_server::{Bulk, BulkServer};
@@ -78,16 +77,11 @@ impl DataService {
         let triggers = self.dependents.possible_triggers(scope, &request.collection, request.updates).await?;
         match (choice, triggers.first()) {
             (Choice::Ask, Some(trigger)) => Err(triggers::undecided(trigger)),
-            // A node of the previous release would ignore the header.
-            (Choice::Skip, Some(_)) if self.dependents.map.lifecycle().level() < bulk::LEVEL => {
-                Err(bulk::cannot_skip_triggers().into())
-            }
             _ => Ok(CheckTriggersResponse { triggers }),
         }
     }
 }
 
-#[tonic::async_trait]
 impl Bulk for DataService {
     async fn check_write(&self, request: Request<CheckWriteRequest>) -> Result<Response<CheckWriteResponse>, Status> {
         let call = self.begin(&request, "Bulk/CheckWrite", &request.get_ref().env).await?;

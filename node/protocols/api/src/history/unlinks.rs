@@ -5,10 +5,8 @@ use yunbase_base::state::unlinks;
 use yunbase_base::system_store::Scope;
 use yunbase_docdb_core::history::{LostId, Plan, Request, Undo};
 
-use super::{HistoryService, invalid};
+use super::HistoryService;
 
-/// The feature level from which every node answers [`Request::GuardedPlan`].
-const GUARDED_LEVEL: u32 = 6;
 /// An unlink and its own writes are dated by the clocks of different nodes.
 const CLOCK_SKEW_MS: i64 = 60_000;
 
@@ -34,11 +32,6 @@ pub(super) async fn plan(
         .collect();
     if lost.is_empty() {
         return Ok(plan);
-    }
-    if service.map.lifecycle().level() < GUARDED_LEVEL {
-        return Err(invalid(format!(
-            "a user has unlinked a WeChat account, and an undo needs feature level {GUARDED_LEVEL} to keep her data from its next user; complete the upgrade with `yunbase cluster upgrade finalize`"
-        )));
     }
     service.read(scope, collection, Request::GuardedPlan { undo: undo.clone(), from: from.into(), lost }).await
 }

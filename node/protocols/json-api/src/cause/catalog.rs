@@ -37,10 +37,8 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     // History.
     ("history_reach", "{what} the history of collection '{collection}', which begins at {since}; a drop, a restore or a full disk begins it anew; check the selection with `yunbase db history`, or for older changes restore a copy with `yunbase backup restore --as NEW --at TIME`; a copy lacks the writes of all payments and refunds after its moment, so if you take documents from it, apply those writes again by hand"),
     ("history_collection_missing", "collection `{collection}` does not exist; if it was dropped, `yunbase db collection restore` brings it back with its history"),
-    ("undo_unlink_level", "a user has unlinked a WeChat account, and an undo needs feature level {needed} to keep her data from its next user; complete the upgrade with `yunbase cluster upgrade finalize`"),
     ("history_system_collection", "`{collection}` is a system collection, which has no history"),
     ("history_busy", "the node was too busy to read the history in time ({problem}); run the command again, which repeats no finished part of an undo"),
-    ("undo_filter_level", "an undo with a filter needs feature level {needed}, which tests the filter as it writes; complete the upgrade with `yunbase cluster upgrade finalize`"),
     ("undo_selection_size", "an undo takes at most {limit} operations, fields and counters; select an origin and a period instead"),
     ("undo_triggers_undecided", "function `{function}` has a trigger on this collection, which could repeat its work; set `triggers` to `run` or `skip`"),
     ("dropped_collection_missing", "environment `{env}` has no dropped collection with the id `{id}`"),
@@ -151,7 +149,6 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("operator_password_invalid", "an operator password must have at least {least} characters and at most {most} bytes"),
     ("operator_forbidden", "operator `{name}` ({role}) may not perform `{action}`{place}; ask an owner for a role with this permission"),
     ("key_read_only", "this key is read-only and may not perform `{action}`; use a key with full rights"),
-    ("key_read_only_level", "a read-only key needs feature level {needed}, but the cluster is at {level}; finalize the upgrade first"),
     ("sign_in_failed", "the operator does not exist or the password is wrong"),
     ("sign_in_throttled", "too many attempts; wait {seconds} s"),
     ("password_wrong", "the current password is wrong"),

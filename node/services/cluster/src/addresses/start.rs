@@ -17,7 +17,7 @@ use crate::standing::WasRemoved;
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// Peer addresses by node.
-pub(super) type Members = BTreeMap<NodeId, String>;
+type Members = BTreeMap<NodeId, String>;
 
 /// Another process answers as this node.
 #[derive(Debug, thiserror::Error)]
@@ -43,7 +43,7 @@ pub enum StartRefused {
 /// What the members have said in one round.
 #[derive(Default)]
 struct Survey {
-    /// Whether one of them has reached this process, or is of a release that cannot tell.
+    /// Whether one of them has reached this process.
     has_reached: bool,
     /// The highest generation that one of them has stored for this node.
     generation: u64,
@@ -164,8 +164,6 @@ impl Addresses {
                     survey.generation = survey.generation.max(known.generation);
                     survey.members.extend(members);
                 }
-                // Release 0.6.0 takes the address from the cluster map.
-                Err(status) if status.code() == Code::Unimplemented => survey.has_reached = true,
                 Err(status) if status.code() == Code::PermissionDenied => {
                     return Err(StartRefused::Removed(WasRemoved(self.node)));
                 }
@@ -178,14 +176,11 @@ impl Addresses {
 
     async fn accepts(&self, member: NodeId, address: &str, entry: &Entry) -> bool {
         let claim = async { self.connect(member, address).await?.claim(Address::from(entry.clone())).await };
-        match in_time(Box::pin(claim)).await {
-            Ok(stored) => Entry::from(stored) == *entry,
-            Err(status) => status.code() == Code::Unimplemented,
-        }
+        in_time(Box::pin(claim)).await.is_ok_and(|stored| Entry::from(stored) == *entry)
     }
 
     /// Returns the members that have not stored `entry`.
-    pub(super) async fn claim_from(&self, members: &Members, entry: &Entry) -> Vec<NodeId> {
+    async fn claim_from(&self, members: &Members, entry: &Entry) -> Vec<NodeId> {
         let requests: Vec<_> = members.iter().map(|(member, address)| self.accepts(*member, address, entry)).collect();
         let accepted = join_all(requests).await;
         members.keys().zip(accepted).filter(|(_, accepted)| !accepted).map(|(member, _)| *member).collect()

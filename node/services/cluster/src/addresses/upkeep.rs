@@ -15,8 +15,7 @@ use yunbase_net::addresses_proto::Address;
 use yunbase_net::addresses_proto::addresses_client::AddressesClient;
 use yunbase_net::peers::PeerChannels;
 
-use super::book::{Book, Entry};
-use super::start::Members;
+use super::book::Entry;
 use super::{Addresses, CONTESTED_FILE, in_time};
 
 /// The fence protects the data meanwhile, so this only bounds how long a replaced process stays up.
@@ -101,32 +100,12 @@ impl Addresses {
             stored.map_err(|error| format!("failed to store that this node has moved to {address}: {error}"))?;
             return Ok(Some(address));
         }
-        let is_taken = self.map.get().nodes.get(&node).is_some_and(|record| record.peer_address != own.address);
-        if is_taken && responses.iter().all(Option::is_some) && responses.iter().flatten().any(|entry| *entry != own) {
-            self.reclaim(&book, own).await?;
-        }
         if advertised.is_bound {
             return Ok(None);
         }
         // A host name or a floating address can be pointed at another server.
         let process = self.probe(node, &advertised.peer).await;
         Ok(process.filter(|process| *process != self.process).map(|_| advertised.peer))
-    }
-
-    /// Makes the members dial this process again, after a process of release 0.6.0 has changed the map without asking them.
-    /// Writing the map would not do, because a node that is not dialed does not learn who leads.
-    async fn reclaim(self: &Arc<Self>, book: &Book, own: Entry) -> Result<(), String> {
-        let (node, generation) = (self.node, own.generation + 1);
-        let entry = Entry { generation, ..own };
-        let members: Members = book.others(node).map(|(member, entry)| (member, entry.address.clone())).collect();
-        let missing = Box::pin(self.claim_from(&members, &entry)).await;
-        if !missing.is_empty() {
-            return Err(format!("nodes {missing:?} have not accepted this node's address"));
-        }
-        let stored = self.change(move |book| book.claim(node, &entry)).await;
-        stored.map_err(|error| format!("failed to store this node's address: {error}"))?;
-        self.peers.set_generation(generation);
-        Ok(())
     }
 
     /// Corrects this node's addresses in the cluster map, which another process may have changed.

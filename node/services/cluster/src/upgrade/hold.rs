@@ -26,7 +26,7 @@ pub(super) enum Obstacle {
 
 impl fmt::Display for Obstacle {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const UPGRADING: &str = "the cluster serves nothing until its upgrade is complete";
+        const UPGRADING: &str = "this node serves nothing until the upgrade of its cluster is complete";
         match self {
             Self::Map => write!(out, "this node has not received the current cluster map yet; retry later"),
             Self::Members { outdated, unreachable } => {
@@ -34,7 +34,7 @@ impl fmt::Display for Obstacle {
                 let unreachable = unreachable.iter().map(|node| format!("node {node} is unreachable"));
                 write!(
                     out,
-                    "{UPGRADING}: {}; start every node with the new release, or remove a dead one with `yunbase cluster remove NODE`",
+                    "{UPGRADING}: {}; start every node with the new release, or remove a dead one with `yunbase cluster remove NODE`; to upgrade one node at a time instead, the cluster needs feature level {REQUIRED_LEVEL}: if it comes from release 0.7.0, return this node to that release and run `yunbase cluster upgrade finalize` first",
                     outdated.chain(unreachable).collect::<Vec<_>>().join(", ")
                 )
             }

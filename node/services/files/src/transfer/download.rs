@@ -262,7 +262,8 @@ async fn viewer(
     let (env, links) = (&place.scope.env, &state.door.links);
     let path = place.readings.first().map_or("", String::as_str);
     let viewer = signature.and_then(|signature| links.open_keyed_viewer(token, path, signature));
-    let viewer = viewer.map(|viewer| (viewer, Reach::User)).or_else(|| links.open_viewer(token));
+    let viewer = viewer.map(|viewer| (viewer, Reach::User));
+    let viewer = viewer.or_else(|| Some((links.open_common_viewer(token)?, Reach::Common)));
     let viewer = viewer.filter(|(viewer, _)| viewer.env == *env && viewer.until_s >= state.now_s());
     let (viewer, reach) = viewer.ok_or_else(|| {
         StorageError::Denied(

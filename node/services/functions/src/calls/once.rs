@@ -11,12 +11,11 @@ use yunbase_base::functions::call::{Arrival, Effect, FunctionAnswer, FunctionCal
 use yunbase_base::functions::fence::Stamp;
 use yunbase_base::functions::limits::LEASE;
 use yunbase_base::system_store::Scope;
-use yunbase_docdb_core::fence::{LEVEL, Unclaimed};
+use yunbase_docdb_core::fence::Unclaimed;
 use yunbase_workers::call::Observed;
 
 use super::{Calls, Incarnation, Resolved, scope_of, signed};
 use crate::fences::{Attempt, CallFence};
-use crate::level5::{FirstAttempt, TAKEOVER_WAIT};
 use crate::runs::{self, Claimed, Terms, Token};
 
 type Outcome = Result<FunctionAnswer, Failure>;
@@ -30,34 +29,18 @@ impl Calls {
         arrival: &Arrival,
     ) -> Outcome {
         let parts = &self.0;
-        let is_level5 = parts.level5.applies(parts.map.lifecycle().level());
-        let mut has_first_ended = true;
-        if let Some(attempt) = arrival.attempt {
-            if attempt.get() == 1 {
-                let noted = is_level5.then(|| parts.level5.begin(call));
-                if !matches!(noted, Some(None))
-                    && let Some(outcome) = self.run_first(scope, call, resolved, arrival.at, noted.flatten()).await
-                {
-                    return outcome;
-                }
-            }
-            // The rare paths are boxed, so that each call allocates and copies a smaller task.
-            if is_level5 {
-                if let Some(outcome) = Box::pin(parts.runs.outcome(scope, call)).await? {
-                    return outcome;
-                }
-                has_first_ended = Box::pin(parts.level5.await_first_attempt(call, &parts.others)).await;
-            }
+        if arrival.attempt.is_some_and(|attempt| attempt.get() == 1)
+            && let Some(outcome) = self.run_first(scope, call, resolved, arrival.at).await
+        {
+            return outcome;
         }
         let run = |claimed: Claimed| async move {
-            if is_level5 && (claimed.is_takeover || !has_first_ended) {
-                tokio::time::sleep(TAKEOVER_WAIT).await;
-            }
             let fence = self.fence(call, runs::id_of(call), (claimed.attempt, &claimed.token), None);
             // Its queries must see what an earlier attempt has written since this request arrived.
-            self.run_attempt(call, resolved, Instant::now(), (&claimed.token, fence.as_ref())).await.0
+            self.run_attempt(call, resolved, Instant::now(), (&claimed.token, &fence)).await.0
         };
         let terms = Terms { kind: runs::key_kind(arrival), is_repeatable: resolved.runnable.version.config.repeatable };
+        // The rare paths are boxed, so that each call allocates and copies a smaller task.
         Box::pin(parts.runs.once(scope, call, terms, run)).await
     }
 
@@ -68,7 +51,6 @@ impl Calls {
         call: &FunctionCall,
         resolved: &Resolved,
         arrived: Instant,
-        noted: Option<FirstAttempt<'_>>,
     ) -> Option<Outcome> {
         let (parts, id) = (&self.0, runs::id_of(call));
         if parts.runs.has_kept(&call.env, &id) {
@@ -79,7 +61,7 @@ impl Calls {
         let (token, unclaimed) = (parts.runs.begin(), Unclaimed { node: signed(parts.node), time_limit_ms });
         let fence = self.fence(call, id, (runs::UNCLAIMED, &token), Some(unclaimed));
         // A proxy may have sent the request to two nodes. The second run could not write, but might return another result.
-        if let Some(fence) = fence.as_ref().filter(|_| self.has_peers()) {
+        if parts.map.get().nodes.len() > 1 {
             match fence.is_first(arrived.into()).await {
                 Ok(true) => {}
                 Ok(false) => return None,
@@ -87,13 +69,12 @@ impl Calls {
             }
         }
         let environment = Incarnation::of(&parts.map, &call.env);
-        let (outcome, observed) = self.run_attempt(call, resolved, arrived, (&token, fence.as_ref())).await;
-        if fence.as_ref().is_some_and(|fence| fence.is_superseded()) {
+        let (outcome, observed) = self.run_attempt(call, resolved, arrived, (&token, &fence)).await;
+        if fence.is_superseded() {
             return None;
         }
-        let is_marked = fence.is_some_and(|fence| fence.is_marked());
-        let is_awaited = noted.as_ref().is_some_and(FirstAttempt::is_awaited);
-        if (is_marked || !observed.is_repeatable || is_awaited) && environment.is_current() {
+        let is_marked = fence.is_marked();
+        if (is_marked || !observed.is_repeatable) && environment.is_current() {
             match Box::pin(parts.runs.keep(scope, call, (&token, is_marked), &outcome)).await {
                 Ok(true) => {}
                 // If it has had an effect, a new claim would repeat that.
@@ -122,22 +103,15 @@ impl Calls {
         }
     }
 
-    fn has_peers(&self) -> bool {
-        self.0.map.get().nodes.len() > 1
-    }
-
-    /// `None` only on a single node below feature level 6.
     fn fence(
         &self,
         call: &FunctionCall,
         id: String,
         (number, token): (i64, &Token),
         unclaimed: Option<Unclaimed>,
-    ) -> Option<Arc<CallFence>> {
-        let has_marks = self.0.map.lifecycle().level() >= LEVEL;
-        let stamp = has_marks.then(|| Stamp { run: id.clone(), token: token.value, unclaimed });
-        let open = || self.0.fences.open(scope_of(call), Attempt { id, node: self.0.node, number, stamp });
-        (has_marks || self.has_peers()).then(open)
+    ) -> Arc<CallFence> {
+        let stamp = Stamp { run: id.clone(), token: token.value, unclaimed };
+        self.0.fences.open(scope_of(call), Attempt { id, node: self.0.node, number, stamp })
     }
 
     async fn run_attempt(
@@ -145,12 +119,9 @@ impl Calls {
         call: &FunctionCall,
         resolved: &Resolved,
         arrived: Instant,
-        (token, fence): (&Token, Option<&Arc<CallFence>>),
+        (token, fence): (&Token, &Arc<CallFence>),
     ) -> (Outcome, Observed) {
-        let running = std::pin::pin!(self.run(call, resolved, arrived, fence));
-        let Some(fence) = fence else {
-            return running.await;
-        };
+        let running = std::pin::pin!(self.run(call, resolved, arrived, Some(fence)));
         if call.cause.is_some() {
             fence.record_reads();
         }

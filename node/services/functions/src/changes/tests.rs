@@ -359,9 +359,7 @@ async fn a_quiet_trigger_hardly_writes() {
 #[test]
 fn a_trigger_that_can_never_run_is_refused() {
     assert_eq!(check(&trigger(&KINDS, r#"{"n":1}"#, 2)), Ok(()));
-    let entering = [trigger(&["enter"], "", 2)];
-    assert_eq!((check(&entering[0]), check_level(&entering, 6)), (Ok(()), Ok(())));
-    assert!(check_level(&entering, 5).is_err());
+    assert_eq!(check(&trigger(&["enter"], "", 2)), Ok(()));
     let system = ChangeTrigger { collection: "_sys.users".into(), ..trigger(&KINDS, "", 2) };
     for wrong in
         [trigger(&[], "", 2), trigger(&["write"], "", 2), trigger(&KINDS, "{", 2), trigger(&KINDS, "", -1), system]

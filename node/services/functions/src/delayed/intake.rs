@@ -12,7 +12,6 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::DelayedCall;
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::system_store::{Scope, SystemStore, unexpected};
-use yunbase_docdb_core::fence::LEVEL;
 use yunbase_docdb_core::op::{Op, OpReply};
 
 use super::{BYTES, DELAYED_CALLS, DelayedRecord, random_word};
@@ -108,13 +107,6 @@ impl Calls {
     /// See [`CallFunctions::delay`](yunbase_base::functions::call::CallFunctions::delay).
     pub(crate) async fn schedule(&self, delayed: DelayedCall) -> Result<(), Failure> {
         let (parts, scope) = (self.parts(), delayed.scope.clone());
-        let level = parts.map.lifecycle().level();
-        if level < LEVEL {
-            let message = format!(
-                "delayed calls need feature level {LEVEL}, but the cluster is at {level}; finalize the upgrade first"
-            );
-            return Err(Failure::new(ErrorCode::OperationFail, message, Retry::Never));
-        }
         let record = parts.delayed.record(delayed)?;
         let call = record.call(&scope.env);
         self.admit(&scope, &call, record.sender.clone()).await?;

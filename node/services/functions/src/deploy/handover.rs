@@ -15,9 +15,6 @@ use crate::config::refused;
 use crate::record::{ChangeRecord, ChangeTrigger, FUNCTIONS, FunctionRecord, Handover};
 use crate::registry::no_function;
 
-/// Nodes below this feature level would give the new function the changes that the former one has run.
-const HANDOVER_LEVEL: u32 = 6;
-
 /// The records at which moved triggers continue, by their new ids.
 pub(super) type Moved = BTreeMap<String, ChangeRecord>;
 
@@ -64,13 +61,6 @@ impl Deployer {
     async fn handed_over(&self, scope: &Scope, record: &ChangeRecord) -> Result<ChangeRecord, Failure> {
         if let Some(handover) = &record.handover {
             return Err(unfinished(record, handover));
-        }
-        let level = self.0.map.lifecycle().level();
-        if level < HANDOVER_LEVEL {
-            return Err(refused(format!(
-                "moving trigger `{}` to another function needs feature level {HANDOVER_LEVEL}, but the cluster is at {level}; finalize the upgrade first",
-                record.id
-            )));
         }
         let former = self.0.store.get::<FunctionRecord>(scope, FUNCTIONS, &record.function).await?;
         let former = former.ok_or_else(|| no_function(&record.function))?.record;

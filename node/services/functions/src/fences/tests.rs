@@ -6,9 +6,9 @@ use futures::FutureExt as _;
 use yunbase_base::call::{Call, CallFuture, Execute};
 use yunbase_base::functions::results::KeyKind;
 use yunbase_base::testing::Fixture;
+use yunbase_docdb_core::fence::Unclaimed;
 
 use super::*;
-use crate::level5::TAKEOVER_WAIT;
 use crate::runs::tests::{answer, call, scope};
 use crate::runs::{Runs, id_of};
 use crate::store;
@@ -21,7 +21,6 @@ struct Link {
 
 impl Execute for Link {
     fn execute(&self, call: Call) -> CallFuture {
-        assert!(call.op.is_read(), "a fence writes nothing");
         match self.is_cut.load(Ordering::SeqCst) {
             true => Box::pin(std::future::pending()),
             false => self.database.execute(call),
@@ -35,17 +34,17 @@ impl Link {
         let runs = Runs::new(store, self.database.clone(), node);
         let run = |_| async { Ok(answer("second")) };
         runs.once(&scope(), &call("r"), KeyKind::Numbered, run).await.unwrap();
-        sleep(TAKEOVER_WAIT).await;
     }
 }
 
-/// A first attempt that has started on node 1 below feature level 6, with the key `key`.
+/// A first attempt that has started on node 1, with the key `key`.
 async fn started() -> (Arc<Link>, Arc<Fences>, Arc<CallFence>) {
     let link = Arc::new(Link { database: Fixture::new(), is_cut: false.into() });
     let (store, seen) = (store::open(link.clone(), STALL_MAX), link.clone());
     let fences = Fences::new(store, Arc::new(move || seen.is_cut.load(Ordering::SeqCst)));
     let (id, node, number) = (id_of(&call("r")), 1, 1);
-    let fence = fences.open(scope(), Attempt { id, node, number, stamp: None });
+    let stamp = Stamp { run: id.clone(), token: 7, unclaimed: Some(Unclaimed { node: 1, time_limit_ms: 60_000 }) };
+    let fence = fences.open(scope(), Attempt { id, node, number, stamp });
     assert_eq!(fence.is_first(Instant::now()).await, Ok(true));
     fences.cover(&fence, "key");
     (link, fences, fence)
@@ -59,6 +58,7 @@ async fn an_attempt_that_was_taken_over_neither_continues_nor_starts() {
             sleep(STALL_MAX).await;
             assert_eq!(fence.check().await, Ok(()));
             link.take_over(node).await;
+            assert!(fence.clone().mark().await.is_err());
             (Ok(answer("first")), Observed::default())
         };
         assert_eq!(fences.run(&fence, Box::pin(attempt)).await.0, Err(taken_over()));
@@ -75,7 +75,7 @@ async fn the_keys_of_an_abandoned_attempt_stay_fenced() {
     let (link, fences, fence) = started().await;
     assert!(fences.run(&fence, std::future::pending()).now_or_never().is_none());
     link.take_over(2).await;
-    assert_eq!(fences.of_key("key").unwrap().check().await, Err(taken_over()));
+    assert!(fences.of_key("key").unwrap().mark().await.is_err() && fence.is_superseded());
     assert!(fences.running.lock().is_empty());
 }
 
@@ -85,6 +85,7 @@ async fn only_an_outcome_that_the_node_may_have_caused_is_retried() {
     let threw = || failed(ErrorCode::FunctionInvocationFailed);
     let late = || failed(ErrorCode::FunctionTimeLimitExceeded);
     for (fault, outcome, is_repeatable, is_retried) in [
+        ("none", Ok(answer("read")), true, false),
         ("none", threw(), false, false),
         ("none", late(), false, false),
         ("cut", threw(), false, true),
@@ -110,6 +111,6 @@ async fn only_an_outcome_that_the_node_may_have_caused_is_retried() {
         };
         let (actual, _) = fences.run(&fence, Box::pin(attempt)).await;
         assert_eq!(actual, if is_retried { Err(cut_off()) } else { outcome }, "{fault}");
-        assert_eq!(fences.of_key("key").is_some(), is_retried);
+        assert_eq!(fences.of_key("key").is_some(), is_retried || !is_repeatable);
     }
 }

@@ -10,6 +10,7 @@ use tokio::time::timeout;
 use tonic::transport::Endpoint;
 use yunbase_base::call::{EndUser, LoginType};
 use yunbase_base::cluster::map::ClusterMap;
+use yunbase_base::functions::fence::Stamp;
 
 use super::*;
 
@@ -93,7 +94,8 @@ async fn a_node_that_falls_silent_does_not_hold_a_call() {
 fn a_nested_call_keeps_its_key_its_sender_and_its_attempt() {
     let caller = Caller::Administrator { key_id: "fn-key".into() };
     let (id, node, number) = ("订单".to_owned(), 1, 2);
-    let (call, attempt) = (FunctionCall { caller, ..call() }, Attempt { id, node, number, stamp: None });
+    let stamp = Stamp { run: id.clone(), token: 7, unclaimed: None };
+    let (call, attempt) = (FunctionCall { caller, ..call() }, Attempt { id, node, number, stamp });
     let context = Context::of(&call, Some(attempt.clone()), Some("pay".into()));
     let (arrived, of) = forwarded(request_of(&call, &context)).unwrap();
     assert_eq!(of.sender, context.sender);

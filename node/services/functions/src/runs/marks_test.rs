@@ -39,7 +39,7 @@ impl Cluster {
     /// The fence of an attempt of the call `r` on node 1.
     fn fence(&self, token: &Token, is_claimed: bool) -> Arc<CallFence> {
         let (id, unclaimed) = (id_of(&call("r")), Unclaimed { node: 1, time_limit_ms: 60_000 });
-        let stamp = Some(Stamp { run: id.clone(), token: token.value, unclaimed: (!is_claimed).then_some(unclaimed) });
+        let stamp = Stamp { run: id.clone(), token: token.value, unclaimed: (!is_claimed).then_some(unclaimed) };
         Fences::new(self.store.clone(), Arc::new(|| false)).open(scope(), Attempt { id, node: 1, number: 1, stamp })
     }
 

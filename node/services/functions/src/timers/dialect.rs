@@ -9,7 +9,7 @@
 //! * Empty list entries, a bare `L` as the day of the week, text after the `W` of `15W`, and text between a day of the
 //!   week and its final `L` are ignored.
 //!
-//! It also refuses the forms that croner reads and release 0.6.0 does not, because a node of that release deletes such a timer.
+//! It also refuses the other forms that croner reads, so that every release accepts the same expressions.
 
 const DAY: usize = 3;
 const WEEKDAY: usize = 5;
@@ -43,7 +43,7 @@ pub(super) fn for_croner(fields: [&str; 7]) -> Result<String, String> {
     Ok(rewritten.join(" "))
 }
 
-/// Whether a rewritten day of the week is only `7L`, which matches no date in release 0.6.0.
+/// Whether a rewritten day of the week is only `7L`, which is refused.
 fn is_last_day_7(entry: &str) -> bool {
     let first = entry.split(['#', '-']).next().unwrap_or_default();
     entry.ends_with('L') && first.parse() == Ok(7_u16)
@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_forms_of_release_0_6_0_are_accepted() {
+    fn the_other_forms_of_croner_are_refused() {
         let accepts = |days: &str| {
             let (day, weekday) = days.split_once(' ').unwrap();
             for_croner(["0", "0", "0", day, "*", weekday, "*"]).is_ok()

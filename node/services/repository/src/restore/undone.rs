@@ -13,7 +13,6 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::state::notices::{
     ABANDONED_MS, ALL_UNDONE, MARKER_PREFIX, NOTICES, RestoredNotices, UnfinishedNotice, is_financial,
 };
-use yunbase_docdb_core::history::CAUSES_LEVEL;
 use yunbase_server_proto::{DescribeHistoryRequest, RestoreNote};
 
 use super::Restore;
@@ -262,10 +261,7 @@ impl Restore {
                 ..DescribeHistoryRequest::default()
             };
             let answer = self.cluster.describe_history(request).await?;
-            // A node of release 0.6.0 ignores the question, and holds what the marker lists.
-            if answer.level >= CAUSES_LEVEL {
-                return Ok((RestoredNotices { ids: answer.undone_notices, ..list }, answer.keeps_orders));
-            }
+            return Ok((RestoredNotices { ids: answer.undone_notices, ..list }, answer.keeps_orders));
         }
         let mut accepted = BTreeMap::new();
         // A lost timeline and the present may each have a record of one notice.

@@ -208,11 +208,9 @@ impl GoingBack {
         others: Option<Document>,
     ) -> Result<Vec<Delivery>> {
         let mut deliveries = self.notices(from_ms, others).await?;
-        if self.knows_causes() {
-            for part in deliveries.chunks_mut(PAGE) {
-                self.add_writes(part).await?;
-                Box::pin(self.add_reads(collection, part)).await?;
-            }
+        for part in deliveries.chunks_mut(PAGE) {
+            self.add_writes(part).await?;
+            Box::pin(self.add_reads(collection, part)).await?;
         }
         Ok(deliveries)
     }

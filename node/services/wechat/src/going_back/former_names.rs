@@ -209,7 +209,7 @@ impl GoingBack {
         loop {
             let page = self.store.page::<Traced>(&self.scope, NOTICES, filter.clone(), &["event"], after, PAGE);
             let mut page = page.await?;
-            if self.knows_causes() && !page.records.is_empty() {
+            if !page.records.is_empty() {
                 let causes = page.records.iter().map(|notice| Cause::of_notice(&notice.id)).collect();
                 let reply = self.store.run(&scope, Request::Effects(causes).into_op(target)).await?;
                 let Effects { since_ms, traces } = reply.try_into()?;

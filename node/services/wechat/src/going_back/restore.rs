@@ -130,9 +130,6 @@ impl GoingBack {
         extent: Extent,
         at_ms: i64,
     ) -> Result<Option<Reversal>> {
-        if !self.knows_causes() {
-            return Ok(None);
-        }
         match self.store.run(scope, Request::Reversal(extent).into_op(collection)).await {
             Err(failure) if is_missing(&failure) => Ok(None),
             reply => Ok(Some(Reversal::try_from(reply?)?).filter(|page| page.since_ms <= at_ms)),

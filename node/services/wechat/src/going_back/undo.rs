@@ -82,13 +82,9 @@ impl<'a> UndoneMoney<'a> {
         if plan.candidates.is_empty() || !self.has_payments().await? {
             return Ok(());
         }
-        let documents = if self.records.knows_causes() {
-            let extent = Extent::Planned { candidates: plan.candidates.clone(), fields: self.undo.fields.clone() };
-            let read = Request::Reversal(extent).into_op(self.collection);
-            Reversal::try_from(self.records.store.run(&self.records.scope, read).await?)?.documents
-        } else {
-            self.records.listed_reversal(self.collection, &self.undo.selection, plan).await?
-        };
+        let extent = Extent::Planned { candidates: plan.candidates.clone(), fields: self.undo.fields.clone() };
+        let read = Request::Reversal(extent).into_op(self.collection);
+        let documents = Reversal::try_from(self.records.store.run(&self.records.scope, read).await?)?.documents;
         let Some(first_ms) = documents.iter().flat_map(|one| &one.changes).map(|change| change.at_ms).min() else {
             return Ok(());
         };

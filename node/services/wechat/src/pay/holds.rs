@@ -10,7 +10,6 @@ use bson::doc;
 use serde::Deserialize;
 use serde_json::Value;
 use yunbase_base::call::ReadLevel;
-use yunbase_docdb_core::history::CAUSES_LEVEL;
 
 use super::refunds::Refunds;
 use super::reports::{payment_id, state};
@@ -62,23 +61,16 @@ fn payment_key(notice: &Notice, event: &Value, fen: i64) -> OrderKey {
 }
 
 impl Wechat {
-    /// The `traced_from_ms` of a notice that has no writes.
-    pub(crate) fn traced_from_ms(&self) -> Option<i64> {
-        (self.map.lifecycle().level() >= CAUSES_LEVEL).then(|| self.clock.now_unix_ms())
-    }
-
     /// Holds a notice that is about to be repeated although some of its writes remain. Returns whether it must not be delivered now.
     pub(super) async fn hold_if_written(&self, env: &str, notice: &Notice) -> Result<bool> {
         let mut has_writes = notice.was_partly_undone_at_level5();
         if !(notice.may_have_writes || has_writes) {
             return Ok(false);
         }
-        let (context, traced_from_ms) = (Context::of_node(env, Instant::now() + TIMEOUT), self.traced_from_ms());
-        if traced_from_ms.is_some() {
-            let (store, scope) = self.store(&context);
-            let traces = effects(&store, &scope, &[&notice.id]).await?.traces;
-            has_writes |= traces.iter().any(|one| one.is_cut || one.writes.iter().any(|it| !it.fields.is_empty()));
-        }
+        let (context, traced_from_ms) = (Context::of_node(env, Instant::now() + TIMEOUT), self.clock.now_unix_ms());
+        let (store, scope) = self.store(&context);
+        let traces = effects(&store, &scope, &[&notice.id]).await?.traces;
+        has_writes |= traces.iter().any(|one| one.is_cut || one.writes.iter().any(|it| !it.fields.is_empty()));
         // `notice` may come from a replica that is behind, and the writes from the delivery that passed this check.
         let mut unchanged = doc! { "_id": &notice.id, "attempts": i64::from(notice.attempts) };
         unchanged.insert("may_have_writes", notice.may_have_writes.then_some(true));

@@ -165,9 +165,7 @@ impl Schema {
         let checked = checked.map_err(|error| refused(&text, &error))?.response;
         let site = checked.site.unwrap_or_default();
         let live = site.versions.iter().find(|one| one.number == site.live).map(|one| &one.digest);
-        // A node of 0.6.0 does not report the digest.
-        let wanted = live.filter(|_| checked.unchanged).unwrap_or(&checked.digest);
-        if self.compare(SITE, name, live, wanted, guard) && !self.is_check {
+        if self.compare(SITE, name, live, &checked.digest, guard) && !self.is_check {
             for (path, reason) in &listing.skipped {
                 print_note(format_args!("skipping {path:?}: {reason}"));
             }

@@ -1,4 +1,4 @@
-//! Payments that arrive while a collection takes a name. The fixture is below the feature level that shows what a notice wrote.
+//! Payments that arrive while a collection takes a name. What their notices wrote is unknown.
 
 use yunbase_base::failure_kind::FailureKind;
 use yunbase_docdb_core::manage::{LEVEL, Management};
@@ -34,6 +34,7 @@ impl Shop {
         self.respond(200, paid());
         self.notify().await;
         self.attempt(ACCEPT).await;
+        self.forget_writes().await;
     }
 
     async fn begin(&self, from: Option<&str>, to: &str) -> std::result::Result<Exchange, Failure> {

@@ -61,6 +61,11 @@ impl Shop {
         let notices = self.wechat.collection(&context(ENV), NOTICES);
         notices.get(id).await.unwrap().unwrap()
     }
+
+    /// Makes the writes of the payment unknown, as after they have left the history. The stand-in for its function has none.
+    pub(super) async fn forget_writes(&self) {
+        self.change((doc! { "_id": PAYMENT }, doc! { "$unset": { "traced_from_ms": "" } })).await;
+    }
 }
 
 #[tokio::test]
@@ -83,6 +88,7 @@ async fn the_job_holds_a_payment_that_was_delivered_during_an_undo_that_never_en
     shop.respond(200, paid());
     shop.notify().await;
     shop.attempt(ACCEPT).await;
+    shop.forget_writes().await;
     assert_eq!(shop.stored(PAYMENT).await.due_ms, None);
     assert!(crate::backlog::holds_timers(shop.wechat.clone(), ENV.to_owned()).await);
 

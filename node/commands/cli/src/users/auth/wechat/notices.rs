@@ -4,7 +4,6 @@ use bson::{Document, doc};
 use clap::Args;
 use serde_json::json;
 use yunbase_base::state::notices::ALL_UNDONE;
-use yunbase_client::level5;
 use yunbase_client::proto::{DiscardPayNoticeRequest, ListPayNoticesRequest, PayNotice, RetryPayNoticeRequest};
 use yunbase_server_proto::{FinishedPayNotice, GetPayStatusRequest, PayItemRequest, PayPageRequest, RefusedPayNotice};
 
@@ -183,7 +182,7 @@ fn finished_row(finished: FinishedPayNotice) -> Document {
 
 fn row(notice: PayNotice) -> Document {
     let is_abandoned = notice.next_attempt_at_ms == 0;
-    let has_later_order = notice.later_order.unwrap_or_else(|| level5::has_later_order(&notice.last_error));
+    let has_later_order = notice.later_order.unwrap_or_default();
     doc! {
         "id": notice.id,
         "out_trade_no": notice.out_trade_no,

@@ -52,10 +52,11 @@ export function ImportDialog({ collection, file: dropped, onClose }: ImportDialo
   const pick = (next: File | undefined) => next && setSource(sourceOf(next, policy));
   const setOptions = (options: Options) => source && setSource({ ...source, options });
   const start = () => {
-    if (!source) return;
+    const key = previewed?.importKey;
+    if (!source || !key) return;
     onClose();
     void startTask({ env, collection, label: t('import.label', { name: source.file.name }) }, (control) =>
-      importFile(source, previewed?.importKey, { env, collection, policy, operation: newOperation(), triggers: choice }, control),
+      importFile(source, key, { env, collection, policy, operation: newOperation(), triggers: choice }, control),
     );
   };
 

@@ -33,9 +33,8 @@ export function triggersRequest({ env, collection, policy }: Target, triggers: T
   return { env, collection, updates: policy === 'replace' || policy === 'merge', triggers };
 }
 
-/** Has the cluster record an import, or continues an unfinished one of the same file. A node of the previous release keeps no record. */
-async function begin({ env, collection }: Target, key: string | undefined): Promise<FinishImportRequest | undefined> {
-  if (!key) return undefined;
+/** Has the cluster record an import, or continues an unfinished one of the same file. */
+async function begin({ env, collection }: Target, key: string): Promise<FinishImportRequest> {
   const { idSeed } = await call('Bulk/BeginImport', { env, collection, key }, { repeatable: true });
   return { env, collection, key, idSeed };
 }
@@ -50,7 +49,7 @@ async function beginMerge(request: BeginMergeRequest): Promise<void> {
 }
 
 /** Imports the file that has `key`. Ends early when somebody stops it; what is written by then stays, and is not stored again by a repetition. */
-export async function importFile(source: Source, key: string | undefined, target: Target, control: Control): Promise<Outcome> {
+export async function importFile(source: Source, key: string, target: Target, control: Control): Promise<Outcome> {
   const counts = { written: 0, skipped: 0, rejected: 0 };
   const rejects = new LongText();
   const reject = ({ number, line, text, document }: Row, reason: unknown): void => {
@@ -63,7 +62,7 @@ export async function importFile(source: Source, key: string | undefined, target
     await checkRoom({ env: target.env, importBytes: source.file.size });
     let checkedAt = performance.now();
     const record = await begin(target, key);
-    const { findings, parts } = await read({ ...source, idSeed: record?.idSeed }, control.signal);
+    const { findings, parts } = await read({ ...source, idSeed: record.idSeed }, control.signal);
     const { additions } = findings;
     const merge = additions && { env: target.env, workbook: additions.workbook, rows: additions.rows };
     if (merge && additions.missing > 0) await beginMerge({ ...merge, collection: target.collection });
@@ -86,7 +85,7 @@ export async function importFile(source: Source, key: string | undefined, target
       }
     }
     if (merge) await call('Bulk/FinishMerge', merge, { repeatable: true });
-    if (record) await call('Bulk/FinishImport', record, { repeatable: true });
+    await call('Bulk/FinishImport', record, { repeatable: true });
   };
   await noteMovement('IMPORT', target);
   try {

@@ -69,8 +69,8 @@ export interface Row extends Changes {
 
 export interface Reading {
   findings: Findings;
-  /** Identifies the file to `Bulk/BeginImport`. A node of the previous release sends none. */
-  importKey: string | undefined;
+  /** Identifies the file to `Bulk/BeginImport`. */
+  importKey: string;
   /** Some rows at a time, with the share of all rows that has been returned. */
   parts: AsyncGenerator<{ rows: Row[]; share: number }>;
 }
@@ -83,7 +83,7 @@ export async function read({ env, file, options, idSeed }: Source, signal: Abort
   const query = { env, name: file.name, options: JSON.stringify(options), ...(limit ? { limit: String(limit) } : {}) };
   const result = await send('ReadFile', idSeed ? { ...query, id_seed: idSeed } : query, file, signal);
   const first = await linesFrom(result, 0);
-  const head = JSON.parse(first.lines.shift() ?? '') as { findings: Findings; import_key?: string };
+  const head = JSON.parse(first.lines.shift() ?? '') as { findings: Findings; import_key: string };
   async function* parts(): Reading['parts'] {
     for (let part = first; ; part = await linesFrom(result, part.end)) {
       yield { rows: part.lines.map(rowOf), share: part.end / result.size };

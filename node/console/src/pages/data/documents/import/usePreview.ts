@@ -9,7 +9,7 @@ const ROWS = 100;
 export interface Previewed {
   of: Source;
   findings?: Findings;
-  importKey?: string | undefined;
+  importKey?: string;
   rows: Row[];
   error?: unknown;
 }

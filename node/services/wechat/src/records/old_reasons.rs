@@ -1,35 +1,17 @@
-//! Reads the facts that release 0.6.0 stated only in sentences, in its responses and in the notices that it stored.
+//! Reads the facts that release 0.6.0 stored only in the reason of a held notice.
 //!
-//! The texts are copies of that release's and never change. Later releases state these facts in fields, so callers come here
-//! only when the field is absent.
-
-use crate::proto::BackupState;
+//! The texts are copies of that release's and never change. Later releases store these facts in fields.
 
 const LATER_ORDER: &str = "the order was placed after the restored moment";
 const ONE_COLLECTION: &str = "only one collection was restored";
 
-/// Whether the sentence of a status reports no problem.
-pub fn is_healthy(sentence: &str) -> bool {
-    sentence.starts_with("healthy")
-}
-
-/// Whether the disk problems of a node include a data disk below its reserve.
-pub fn is_disk_full(problems: &[String]) -> bool {
-    problems.iter().any(|problem| problem == "data_dir: the disk is full")
-}
-
-/// Whether the backup schedule is paused.
-pub fn is_paused(states: &[BackupState]) -> bool {
-    states.iter().any(|state| state.error == "the schedule is paused")
-}
-
 /// Whether the reason of a held notice says that its order was placed after the restored moment.
-pub fn has_later_order(reason: &str) -> bool {
+pub(super) fn has_later_order(reason: &str) -> bool {
     reason.starts_with(LATER_ORDER) || (has_other_writes(reason) && reason.contains(LATER_ORDER))
 }
 
 /// Whether the reason of a held notice says that its writes to other collections remain.
-pub fn has_other_writes(reason: &str) -> bool {
+pub(super) fn has_other_writes(reason: &str) -> bool {
     reason.starts_with(ONE_COLLECTION)
 }
 
