@@ -45,7 +45,7 @@ function plan({ env = '', target, atMs, collection }: StartRestoreRequestInput):
 
 export function dryRun({ restore = {}, timeline }: RunRestoreRequest): RunRestoreResponse {
   const notes = [
-    { kind: 'returning_users', text: 'users can sign in again', subjects: ['ann', HOSTILE], count: 5 },
+    { kind: 'lost_operators', text: 'operators are removed', subjects: ['ann', HOSTILE], count: 5 },
     { kind: 'indexes_removed', text: 'these indexes are removed', subjects: ['goods/sku (sku UNIQUE)'], count: 1 },
     { kind: 'newer', text: 'a warning of a newer node', subjects: [], count: 1 },
   ];

@@ -42,17 +42,54 @@ test('revoked credentials stay revoked, in place and in a copy', async () => {
 
   await site.cli('env', 'create', 'empty');
   for (const env of ['copy', 'empty', 'prod']) {
-    await site.refuses(restore('--as', env), 0, env === 'prod' ? /earlier values: sign_in.custom=true\n.*unless they are banned: david\n/ : /unless they are banned: .*david/);
+    if (env === 'prod') await site.refuses(restore('--access', 'backup'), 0, /earlier values: sign_in.custom=true\n/);
+    else await site.cli(...restore('--as', env));
     assert.deepEqual(await site.rows('auth', 'ticket-key', 'list', '--env', env), []);
     for (const [name, session] of Object.entries(sessions)) {
       if (env === 'prod') assert.equal(await isSignedIn(session), name === 'loyal', name);
       assert.equal(await refreshes(session, env), name === 'loyal' && env !== 'empty', `${name} in ${env}`);
-      assert.equal('access_token' in (await signIn(name, env)), ['alice', 'david', 'loyal'].includes(name), `${name} in ${env}`);
+      assert.equal('access_token' in (await signIn(name, env)), ['alice', 'loyal'].includes(name), `${name} in ${env}`);
     }
     assert.ok((await signIn('carol', env, 'password-2')).access_token);
   }
+  await site.cli('user', 'enable', 'david');
+  assert.ok((await signIn('david')).access_token);
   await site.cli('env', 'delete', 'empty', '--yes');
   await site.refuses(restore('--as', 'empty', '--dry-run'), 5, /belongs to a deleted environment/);
+});
+
+test('a restore in place changes rules and access settings only if the owner chooses that', async () => {
+  const own = ['--repo', path.join(scratch, 'access')];
+  const inPlace = (...words) => ['backup', 'restore', ...own, '--yes', ...words];
+  const state = async () => [
+    (await site.value('rules', 'get', 'profiles')).mode,
+    (await site.value('rules', 'get', '_sys.files')).mode,
+    'access_token' in (await auth('signin/anonymously', {})),
+    await site.ids('profiles'),
+  ];
+  await site.cli('db', 'collection', 'create', 'profiles');
+  await site.cli('rules', 'set', 'profiles', 'readonly');
+  await site.cli('policy', 'set', 'sign_in.anonymous=true');
+  await site.cli('backup', 'create', ...own);
+  const earlier = await state();
+  await site.cli('rules', 'set', 'profiles', 'private');
+  await site.cli('rules', 'set', '_sys.files', 'adminonly');
+  await site.cli('policy', 'set', 'sign_in.anonymous=false', 'invoke.report=false');
+  await site.cli('db', 'insert', 'profiles', '{"_id": "later"}');
+
+  const differing = /--access present.*differ for: profiles, _sys.files, invoke.report, sign_in.anonymous\n/;
+  await site.refuses(inPlace('--dry-run'), 0, differing);
+  await site.refuses(inPlace(), 6, differing);
+  await site.refuses(inPlace('--collection', 'profiles'), 6, /differ for: profiles\n/);
+  assert.deepEqual(await state(), ['PRIVATE', 'ADMINONLY', false, ['later']]);
+  for (const words of [['--collection', 'profiles'], []]) {
+    await site.cli(...inPlace('--access', 'present', ...words));
+    assert.deepEqual(await state(), ['PRIVATE', 'ADMINONLY', false, []]);
+  }
+  assert.match(await site.cli('policy', 'show'), /invoke\.report/);
+  await site.cli(...inPlace('--access', 'backup'));
+  assert.deepEqual(await state(), earlier);
+  assert.deepEqual([earlier[0], earlier[2]], ['READONLY', true]);
 });
 
 test('a restore backward and then forward undoes neither a disabling nor a password reset', async () => {
@@ -104,7 +141,7 @@ test('documents of a copy do not expire until its triggers are started', async (
   await site.cli('backup', 'create', ...repo);
   await site.refuses(restore('--as', 'paused'), 0, /TTL indexes delete the expired documents of: carts/);
   await site.cli('rules', 'set', 'carts', 'adminonly');
-  await site.refuses(restore('--collection', 'carts', '--dry-run'), 0, /earlier access rules return for: carts\n/);
+  await site.refuses(restore('--collection', 'carts', '--access', 'backup', '--dry-run'), 0, /earlier access rules return for: carts\n/);
   // Both are in one group, so expiry has had its turns when the original's document is gone twice.
   await site.cli('policy', 'set', 'triggers=true');
   await retry(insertExpired);

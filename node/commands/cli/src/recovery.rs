@@ -174,6 +174,7 @@ impl HistoryArgs {
             restore: Some(StartRestoreRequest { at_ms: self.at.unwrap_or(0), ..Default::default() }),
             cluster: cluster.to_owned(),
             skips_damaged: self.skip_damaged,
+            access: "backup".to_owned(),
             ..Default::default()
         };
         let mut everything = Everything::prepare(repository, target, &request, &self.timeline).await?;

@@ -162,6 +162,30 @@ test('a restore in place needs the name, and uses the moment and the timeline of
   ]);
 });
 
+test('a restore in place waits for a choice between differing rules', async ({ page }) => {
+  const sent: RunRestoreRequest[] = [];
+  await fake(page, {
+    ...backupAnswers,
+    'Restores/RunRestore': (request) => {
+      sent.push(request);
+      return { ...dryRun(request), notes: [{ kind: 'access', text: '', subjects: ['profiles'], count: 1 }] };
+    },
+  });
+  await asOperator(page);
+  await page.goto('demo/backups');
+  const form = await openForm(page);
+  await form.getByLabel('Destination').selectOption('inPlace');
+  await form.getByRole('button', { name: 'Show plan' }).click();
+  await expect(form).toContainText('differ from those of the backup: profiles');
+  await expect(form.getByRole('button', { name: 'Continue' })).toHaveAttribute('aria-disabled', 'true');
+  await form.getByLabel('Rules and access settings').selectOption('present');
+  await form.getByRole('button', { name: 'Continue' }).click();
+  const question = page.getByRole('alertdialog');
+  await question.getByRole('textbox').fill('demo');
+  await question.getByRole('button', { name: 'Restore' }).click();
+  await expect.poll(() => sent.map(({ access }) => access)).toEqual([undefined, 'present']);
+});
+
 test('one collection needs a confirmation only if it exists', async ({ page }) => {
   await open(page);
   const form = await openForm(page);
@@ -206,7 +230,7 @@ test('a timeline is chosen, and the plan shows its source and notes', async ({ p
   await form.getByLabel('Destination').selectOption('inPlace');
   await form.getByRole('button', { name: 'Show plan' }).click();
   await expect(form.getByRole('note')).toHaveText([
-    /sign in again unless they are banned: ann, <img.*, 3 more$/,
+    /get their newer passwords: ann, <img.*, 3 more$/,
     'Indexes that will be removed: goods/sku (sku UNIQUE)',
     'a warning of a newer node',
   ]);

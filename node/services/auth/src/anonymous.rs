@@ -101,7 +101,7 @@ impl Auth {
             let seen = self.seen_since(&scope, &uids, since_ms).await?;
             for uid in &uids {
                 if !seen.contains(uid) && self.is_abandoned(&scope, uid, since_ms).await? {
-                    self.delete_user(&scope, uid).await?;
+                    self.remove_user(&scope, uid, true).await?;
                     deleted += 1;
                 }
             }

@@ -35,6 +35,9 @@ pub struct RemovedUser {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     unionids: Vec<String>,
     disabled: bool,
+    /// Whether the removal revoked nothing, because the user, a time limit or a restore caused it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    returns_enabled: bool,
     credential_version: i64,
     /// The hash of the last password, if it replaced another.
     password: Option<String>,
@@ -90,6 +93,7 @@ impl RemovedUser {
             owners: owners(user, identities),
             unionids: unionids(user, identities),
             disabled: user.disabled,
+            returns_enabled: true,
             credential_version: user.credential_version,
             password: user.password.clone().filter(|_| user.credential_version > 0),
             identities: identities.iter().map(|one| digest(&one.id)).collect(),
@@ -120,9 +124,9 @@ impl RemovedUser {
         Layout { indexes, total: None }
     }
 
-    /// Applies the user's disabling and password change to the record of a backup.
+    /// Applies the user's deletion, disabling and password change to the record of a backup.
     pub fn revoke_in(&self, user: &mut Document) {
-        if self.disabled {
+        if self.disabled || !self.returns_enabled {
             user.insert("disabled", true);
         }
         if self.credential_version > user.get_i64("credential_version").unwrap_or(0) {
@@ -141,12 +145,17 @@ impl RemovedUser {
 }
 
 impl Auth {
-    /// Removes a user with all sessions and identities; a disabled one stays banned. It can be repeated after a failure.
+    /// Removes a user as an administrator does. If a restore brings the account back, it is disabled.
     pub async fn delete_user(&self, scope: &Scope, uid: &str) -> AuthResult<()> {
+        self.remove_user(scope, uid, false).await
+    }
+
+    /// Removes a user with all sessions and identities; a disabled one stays banned. It can be repeated after a failure.
+    pub(crate) async fn remove_user(&self, scope: &Scope, uid: &str, returns_enabled: bool) -> AuthResult<()> {
         let user = self.require_user(scope, uid).await?;
         let removed = RemovedUser::of(&user, &self.identities(scope, uid).await?, scope.now_ms);
         let record: Option<Document> = self.store.get(scope, USERS, uid).await?;
-        let removed = removed.with_former_openid(&record.unwrap_or_default());
+        let removed = RemovedUser { returns_enabled, ..removed.with_former_openid(&record.unwrap_or_default()) };
         self.store.put(scope, REMOVED_USERS, uid, &removed).await?;
         // Nobody may sign in meanwhile. The user's document goes last, so that a repetition finds it.
         self.close_account(scope, uid).await?;

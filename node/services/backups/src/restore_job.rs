@@ -150,6 +150,7 @@ impl LocalCluster {
         }
         restore.check_room().await?;
         if !request.dry_run {
+            restore.check_access()?;
             let mut detail = format!("from {} at {}", request.env, shown(plan.at_ms));
             if !request.collection.is_empty() {
                 detail = format!("only collection {} {detail}", request.collection);

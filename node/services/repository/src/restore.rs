@@ -4,6 +4,7 @@
 //! nothing. Each page and each segment is a step; the cluster records how many are done, from where a restore resumes.
 
 mod absent;
+mod access;
 mod bans;
 mod blocks;
 mod catalog;
@@ -59,7 +60,7 @@ use self::losses::Losses;
 use self::lost::Lost;
 pub use self::lost::{LOCKS_OUT, LostTimeline, OPERATOR_LINKS, OperatorAccess, REVOKED_PREFIX};
 pub use self::lost_settings::{LOST_SETTING_PREFIX, LostSetting};
-use self::notes::{USERS, Users, documents_of};
+use self::notes::{USERS, documents_of};
 use self::payments::Payments;
 pub use self::policy::restored_policy;
 pub use self::revocations::GAVE_UP_OPENID;
@@ -127,8 +128,19 @@ impl Restore {
         request: &'a RunRestoreRequest,
     ) -> BoxFuture<'a, Result<Self>> {
         Box::pin(async move {
-            let (mut restore, users) = Self::read(repository, Retrying(cluster), request).await?;
+            if !["", "present", "backup"].contains(&request.access.as_str()) {
+                return Err(Error::Invalid(format!("`access` is `{:.40}`; use `present` or `backup`", request.access)));
+            }
+            let (mut restore, present) = Self::read(repository, Retrying(cluster), request).await?;
             restore.refuse_fallback(request)?;
+            if let Some(present) = &present {
+                Box::pin(restore.choose_access(&request.access, present)).await?;
+                restore.notes.extend(differences::of_definitions(
+                    &restore.collections,
+                    present,
+                    restore.only.is_none(),
+                ));
+            }
             Box::pin(restore.revoke_in_settings()).await?;
             Box::pin(restore.find_lost_revocations()).await?;
             // A drill never finishes its restore.
@@ -140,20 +152,24 @@ impl Restore {
                 restore.notes.extend(notes::note("unread_erasures", text, damaged));
                 Box::pin(restore.read_later_payments()).await?;
             }
-            let effects = restore.effects(users).await?;
+            let effects = restore.effects().await?;
             restore.notes.extend(effects);
             Ok(restore)
         })
     }
 
-    /// Returns the restore, and the users that its changes write.
-    async fn read(repository: &Repository, cluster: Retrying, options: &RunRestoreRequest) -> Result<(Self, Users)> {
+    /// Returns the restore, and the collections of its target if that exists.
+    async fn read(
+        repository: &Repository,
+        cluster: Retrying,
+        options: &RunRestoreRequest,
+    ) -> Result<(Self, Option<BTreeMap<String, RawDocumentBuf>>)> {
         let request = options.restore.clone().unwrap_or_default();
         let at_ms = Some(request.at_ms).filter(|at_ms| *at_ms != 0);
         let Choice { chain, base, mut notes, dated_from, earlier } =
             choose(repository, &cluster, (&request.env, at_ms), options).await?;
         let (head, losses) = (&chain.head, Losses::new(options.skips_damaged));
-        let (mut catalog, mut users) = (Catalog::new(&base), Users::default());
+        let mut catalog = Catalog::new(&base);
         // The last moment includes everything that was stored, whatever the clocks said.
         let limit_ms = at_ms.filter(|at_ms| *at_ms < head.until_ms);
         let limit = limit_ms.map(|limit_ms| (dated_from, limit_ms));
@@ -168,7 +184,6 @@ impl Restore {
                 dropped_at_ms = Some(event.at_ms);
             }
             catalog.apply(event);
-            users.apply(event);
             backlog.apply(event);
             deliveries.apply(event);
             written.apply(event);
@@ -201,19 +216,18 @@ impl Restore {
                 "the name `{target}` belongs to a deleted environment; use --as, or run `yunbase env restore {target}` or `yunbase env purge {target} --yes`"
             )));
         }
-        if let Some(present) = &present {
-            notes.extend(differences::of_definitions(&collections, present, only.is_empty()));
-        }
         let plan = RestorePlan {
             target: target.clone(),
             creates_environment: present.is_none(),
             at_ms,
-            collections: compare(&target, &collections, present.unwrap_or_default(), only.is_empty()),
+            collections: compare(&target, &collections, present.clone().unwrap_or_default(), only.is_empty()),
         };
         let names: Vec<String> = links.iter().filter_map(|link| Some(link.segment?.name())).collect();
         let mut content = encode(&(&chain.env, &chain.id, names, end, only, &settings));
         // Loading the users adds steps.
         content.extend(owners.map(|_| 1_u8));
+        // An earlier run has left the rules of its choice in the area.
+        content.extend((options.access == "present").then_some(2_u8));
         // Such a restore is never resumed, because it could not report what the earlier run had left out.
         if options.skips_damaged || pending.is_some() {
             content.extend(rand::random::<[u8; 16]>());
@@ -243,7 +257,7 @@ impl Restore {
             written,
             unhandled: if only.is_empty() { backlog.into_changes() } else { Vec::new() },
         };
-        Ok((restore, users))
+        Ok((restore, present))
     }
 
     /// The plan, with its source and its notes.
@@ -263,6 +277,7 @@ impl Restore {
     /// Runs or resumes the restore, and returns what could not be restored. `progress` receives the steps done and in all.
     pub fn run(self, progress: &(dyn Fn(u64, u64) + Sync)) -> BoxFuture<'_, Result<Vec<String>>> {
         Box::pin(async move {
+            self.check_access()?;
             self.check_room().await?;
             let outcome = match self.locked(Box::pin(self.stage(progress))).await {
                 Ok((steps, problems)) => self.finish(steps).await.map(|()| problems),

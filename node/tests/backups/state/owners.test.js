@@ -52,6 +52,9 @@ const expected = () => ({
 });
 
 async function assertBansHold() {
+  // She was deleted after the restored moment.
+  await assert.rejects(signIn('fiona'), /user_blocked/);
+  await cli('user', 'enable', uid('fiona'));
   assert.equal((await signIn('fiona')).sub, uid('fiona'));
   assert.equal((await shop.site.rows('user', 'list')).filter(({ username }) => username === 'fiona').length, 1);
   for (const openid of BANNED) {
@@ -144,6 +147,7 @@ test('after a whole restore, an openid names only the user who has it now', asyn
   assert.deepEqual(await ordersOf(await signIn('annie')), ['annie']);
   await cli('user', 'export', 'annie', '--out', path.join(scratch, 'annie'));
   assert.equal(fs.readFileSync(path.join(scratch, 'annie/files/annie.txt'), 'utf8'), 'hers');
+  for (const name of ['grace', 'plain']) await cli('user', 'enable', uid(name));
   for (const [openid, name] of [['o-carol', 'bella'], ['o-daisy', 'ellen'], ['o-grace', 'grace'], ['o-plain', 'plain']]) {
     const session = await shop.signIn(openid);
     assert.deepEqual([session.sub, await ordersOf(session)], [uid(name), [name]]);

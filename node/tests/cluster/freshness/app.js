@@ -232,7 +232,7 @@ class App {
       assert.notEqual(this.#guests.at(-1), guest);
       saved.set(facts.session.history, NONE);
       for (const [history, value] of saved) history.begin(value);
-      await backup(through, 'restore', '--yes');
+      await backup(through, 'restore', '--access', 'backup', '--yes');
       for (const history of saved.keys()) history.acknowledge();
       this.#versions = versions;
     };

@@ -47,6 +47,9 @@ pub(super) struct RestoreArgs {
     /// Restore only this collection, into an environment that exists
     #[arg(long, value_name = "NAME")]
     collection: Option<String>,
+    /// Which rules and access settings a restore in place ends with; required if they differ
+    #[arg(long, value_parser = ["present", "backup"])]
+    access: Option<String>,
     #[command(flatten)]
     change: ChangeArgs,
     /// Confirm the restore
@@ -78,7 +81,7 @@ impl SourceArgs {
             restore: Some(StartRestoreRequest { env, at_ms: self.at.unwrap_or(0), ..Default::default() }),
             timeline,
             cluster: self.cluster.clone().unwrap_or_default(),
-            skips_damaged: false,
+            ..Default::default()
         })
     }
 
@@ -114,6 +117,7 @@ impl RestoreArgs {
         let cluster = Remote::connect(shared.target.resolve()?).await?;
         let mut request = self.source.request(shared, &repository).await?;
         request.skips_damaged = self.skip_damaged;
+        request.access = self.access.clone().unwrap_or_default();
         let selected = request.restore.get_or_insert_default();
         selected.target = self.target_env.clone().unwrap_or_default();
         selected.collection = self.collection.clone().unwrap_or_default();
@@ -139,6 +143,10 @@ impl RestoreArgs {
             }
         }
         confirm(self.yes, self.change)?;
+        // With --all, no environment is restored unless all can be.
+        if !self.change.dry_run {
+            restores.iter().try_for_each(Restore::check_access)?;
+        }
         let missing = missing.iter().filter(|_| !self.change.dry_run);
         let mut problems: Vec<String> =
             missing.map(|env| format!("environment `{env}` has no usable backup")).collect();

@@ -9,6 +9,7 @@ import { Button } from '@/ui/Button';
 import { ConfirmByName } from '@/ui/ConfirmByName';
 import { Dialog } from '@/ui/Dialog';
 import { Facts } from '@/ui/Facts';
+import { Select } from '@/ui/fields';
 import { useFormat } from '@/ui/format';
 import { Note } from '@/ui/notes';
 import { Table } from '@/ui/Table';
@@ -42,6 +43,8 @@ export function PlanDialog({ request, plan, source, notes, onBack, onClose }: Pl
   const clusterName = useClusterName();
   const { zone } = useZone();
   const [isConfirming, setConfirming] = useState(false);
+  const [access, setAccess] = useState('');
+  const needsChoice = notes.some(({ kind }) => kind === 'access');
   const { env = '', collection = '' } = request.restore ?? {};
   const { target, createsEnvironment, atMs } = plan;
   const collections = plan.collections.filter(({ name }) => !isSystem(name));
@@ -50,7 +53,12 @@ export function PlanDialog({ request, plan, source, notes, onBack, onClose }: Pl
   const needsConfirmation = replacesEnvironment || replaced.length > 0;
 
   // With the moment and the timeline of the plan, because the repository may have changed since the dry run.
-  const planned = { ...request, restore: { env, target, atMs, collection }, timeline: source?.timeline };
+  const planned = {
+    ...request,
+    restore: { env, target, atMs, collection },
+    timeline: source?.timeline,
+    ...(access && { access }),
+  };
   const start = useChange(() => call('Restores/RunRestore', planned, { timeoutMs: RESTORE_TIMEOUT_MS }), {
     refreshes: ['Backups/ListRestores', 'Audit/ReadAudit'],
     quiet: true,
@@ -90,6 +98,7 @@ export function PlanDialog({ request, plan, source, notes, onBack, onClose }: Pl
           <Button
             kind="primary"
             isPending={start.isPending}
+            whyNot={needsChoice && !access ? t('plan.access.choose') : undefined}
             onPress={() => (needsConfirmation ? setConfirming(true) : start.mutate())}
           >
             {t(needsConfirmation ? 'plan.continue' : 'plan.start')}
@@ -114,6 +123,19 @@ export function PlanDialog({ request, plan, source, notes, onBack, onClose }: Pl
         {notes.map((note) => (
           <PlanNote key={note.text} note={note} />
         ))}
+        {needsChoice && (
+          <Select<string>
+            label={t('plan.access.label')}
+            hint={t('plan.access.hint')}
+            value={access}
+            onChange={setAccess}
+            options={[
+              { id: '', label: t('plan.access.choose') },
+              { id: 'present', label: t('plan.access.present') },
+              { id: 'backup', label: t('plan.access.backup') },
+            ]}
+          />
+        )}
         {request.skipsDamaged && <Note tone="warn">{t('plan.skipsDamaged')}</Note>}
         <Collections collections={collections} />
         {!collection && (createsEnvironment || target !== env) && <Note>{t('plan.paused')}</Note>}

@@ -247,7 +247,7 @@ pub(super) async fn delete(auth: &Auth, request: &Request) -> AuthResult<Value> 
     }
     let identities = auth.identities(scope, &user.uid).await?;
     let gone = user_object(&user, &identities, &caller);
-    auth.delete_user(scope, &user.uid).await?;
+    auth.remove_user(scope, &user.uid, true).await?;
     let act = Act::new("user.delete", &user.uid);
     auth.audit_own(scope, &user.uid, act).await;
     Ok(gone)

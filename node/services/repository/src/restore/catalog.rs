@@ -24,6 +24,18 @@ pub(super) struct Tracked {
 }
 
 impl Tracked {
+    /// A collection without documents or a definition, whose number no page or change has.
+    pub(super) fn empty() -> Self {
+        Self {
+            number: usize::MAX,
+            definition: ByteBuf::from(RawDocumentBuf::new().into_bytes()),
+            documents: 0,
+            changes: 0,
+            added_bytes: 0,
+            is_redefined: false,
+        }
+    }
+
     /// A definition with the indexes that can be created before the documents are loaded, which saves a scan for each.
     ///
     /// Such an index must accept every version of every document, in any order. It must not be multikey, because a batch
@@ -69,14 +81,7 @@ impl Catalog {
     }
 
     fn create(&mut self, name: &str) {
-        let tracked = Tracked {
-            number: self.next_number,
-            definition: ByteBuf::from(RawDocumentBuf::new().into_bytes()),
-            documents: 0,
-            changes: 0,
-            added_bytes: 0,
-            is_redefined: false,
-        };
+        let tracked = Tracked { number: self.next_number, ..Tracked::empty() };
         self.next_number += 1;
         self.by_name.insert(name.to_owned(), tracked);
     }

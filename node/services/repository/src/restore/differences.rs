@@ -84,33 +84,40 @@ fn add_definition(settings: &mut Settings<Op>, collection: &str, described: &[u8
     }
 }
 
+/// The collections whose rules the restore would change. One of the app that only one side has is not among them.
+pub(super) fn with_other_rules(
+    restored: &BTreeMap<String, Tracked>,
+    present: &BTreeMap<String, RawDocumentBuf>,
+    is_whole: bool,
+) -> Vec<String> {
+    fn rules(definition: Option<&[u8]>) -> Option<&RawDocument> {
+        let definition = RawDocument::from_bytes(definition?).ok()?;
+        definition.get_document("access").ok().filter(|access| !access.is_empty())
+    }
+    let dropped = present.keys().filter(|name| is_whole && !restored.contains_key(*name));
+    let differing = restored.keys().chain(dropped).filter(|name| {
+        let now = present.get(*name).map(|one| one.as_bytes());
+        let then = restored.get(*name).map(|one| one.definition.as_slice());
+        (is_system(name) || (now.is_some() && then.is_some())) && rules(now) != rules(then)
+    });
+    differing.cloned().collect()
+}
+
 /// The differences in rules, indexes and schemas. The plan itself lists the collections of the app that only one side has.
 pub(super) fn of_definitions(
     restored: &BTreeMap<String, Tracked>,
     present: &BTreeMap<String, RawDocumentBuf>,
     is_whole: bool,
 ) -> Vec<RestoreNote> {
-    fn rules(definition: Option<&[u8]>) -> Option<&RawDocument> {
-        let definition = RawDocument::from_bytes(definition?).ok()?;
-        definition.get_document("access").ok()
-    }
-    let (mut before, mut after, mut other_rules) = (Settings::new(), Settings::new(), Vec::new());
-    let dropped = present.keys().filter(|name| is_whole && !restored.contains_key(*name));
-    for name in restored.keys().chain(dropped) {
-        let now = present.get(name).map(|one| one.as_bytes());
-        let then = restored.get(name).map(|one| one.definition.as_slice());
-        if let (Some(now), Some(then), false) = (now, then, is_system(name)) {
-            add_definition(&mut before, name, now);
-            add_definition(&mut after, name, then);
-        } else if !is_system(name) {
-            continue;
-        }
-        if rules(now) != rules(then) {
-            other_rules.push(name.clone());
+    let (mut before, mut after) = (Settings::new(), Settings::new());
+    for (name, then) in restored.iter().filter(|(name, _)| !is_system(name)) {
+        if let Some(now) = present.get(name) {
+            add_definition(&mut before, name, now.as_bytes());
+            add_definition(&mut after, name, &then.definition);
         }
     }
     let text = "the earlier access rules return for";
-    let mut notes = Vec::from_iter(full_note("rules", text, other_rules));
+    let mut notes = Vec::from_iter(full_note("rules", text, with_other_rules(restored, present, is_whole)));
     notes.extend(compare(&before, &after));
     notes
 }

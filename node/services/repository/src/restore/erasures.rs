@@ -24,7 +24,7 @@ pub const ERASURES_LOADED: &str = "erasures-loaded";
 /// Erasures by their ids.
 pub(super) type Erasures = BTreeMap<String, Document>;
 
-pub(super) fn add(erasures: &mut Erasures, document: &[u8]) {
+fn add(erasures: &mut Erasures, document: &[u8]) {
     let document = RawDocument::from_bytes(document).and_then(Document::try_from);
     if let Ok(document) = document
         && let Ok(id) = document.get_str("_id")

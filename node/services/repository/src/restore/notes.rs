@@ -3,22 +3,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bson::{Document, RawDocument};
-use futures::TryStreamExt as _;
 use serde::Deserialize;
 use yunbase_base::audit::record::CLUSTER_AUDIT;
 use yunbase_base::cluster::records::REVOKED_KEYS;
 use yunbase_base::policy::names::{APPSECRET, FILES_URL, OUTSIDE_CALLS, TRIGGERS};
 use yunbase_base::policy::{Policy, PolicyRecord, SETTINGS};
-use yunbase_base::state::{self, Backup, Copied, ERASURES, Home, State};
+use yunbase_base::state::{self, Backup, Copied, Home, State};
 use yunbase_protocol::proto::ReadChangesRequest;
 use yunbase_server_proto::RestoreNote;
 
 use super::policy::{is_no_policy, restored_policy};
-use super::{Restore, erasures, is_system, undone};
+use super::{Restore, is_system, undone};
 use crate::chain::Chain;
 use crate::cluster::CLUSTER;
 use crate::error::Result;
-use crate::format::{Collection, Event, Item, Kind};
+use crate::format::Collection;
 
 /// The kind of the note which says that the cluster does not know the present credentials.
 pub(super) const OLD_CREDENTIALS: &str = "old_credentials";
@@ -128,33 +127,8 @@ fn not_backed_up(rows: impl Iterator<Item = &'static State>) -> impl Iterator<It
         .filter_map(|(reason, names)| note("not_backed_up", &format!("not in a backup ({reason})"), names))
 }
 
-/// The name of each user by id; `None` for one who is removed or disabled.
-#[derive(Default)]
-pub(super) struct Users(BTreeMap<String, Option<String>>);
-
 pub(super) fn text_of(document: &[u8], field: &str) -> Option<String> {
     Some(RawDocument::from_bytes(document).ok()?.get_str(field).ok()?.to_owned())
-}
-
-fn user(Item { document, .. }: &Item) -> Option<(String, Option<String>)> {
-    let is_disabled = RawDocument::from_bytes(document).ok()?.get_bool("disabled").unwrap_or(false);
-    Some((text_of(document, "_id")?, name_of(document).filter(|_| !is_disabled)))
-}
-
-fn name_of(user: &[u8]) -> Option<String> {
-    ["username", "custom_id", "_id"].iter().find_map(|field| text_of(user, field))
-}
-
-impl Users {
-    pub(super) fn apply(&mut self, event: &Event) {
-        match &event.kind {
-            Kind::Put(item) if event.collection == USERS => self.0.extend(user(item)),
-            Kind::Remove(id) if event.collection == USERS => {
-                self.0.extend(text_of(id, "").map(|id| (id, None)));
-            }
-            _ => {}
-        }
-    }
 }
 
 fn expires(definition: &[u8]) -> bool {
@@ -164,8 +138,7 @@ fn expires(definition: &[u8]) -> bool {
 }
 
 impl Restore {
-    /// `changed` has the users that the backup's changes wrote.
-    pub(super) async fn effects(&self, changed: Users) -> Result<Vec<RestoreNote>> {
+    pub(super) async fn effects(&self) -> Result<Vec<RestoreNote>> {
         let (source, target, mut notes) = (&self.chain.env, &self.plan.target, Vec::new());
         if source == CLUSTER {
             return self.effects_on_cluster().await;
@@ -193,11 +166,7 @@ impl Restore {
                 let text = "disabled users, sessions, passwords and ticket keys are those of the newest backup; repeat any later revocation in";
                 notes.extend(note(OLD_CREDENTIALS, text, vec![target.clone()]));
             }
-            if exists {
-                let returning = self.returning_users(if is_new { source } else { target }, changed).await?;
-                let text = "users that do not exist now return, and can sign in again unless they are banned";
-                notes.extend(note("returning_users", text, returning));
-            } else if source == target {
+            if !exists && source == target {
                 notes.extend(not_backed_up(state::of_environments()));
             }
         }
@@ -358,35 +327,5 @@ impl Restore {
         let subjects = names.into_iter().take(note.subjects.len());
         note.subjects = subjects.map(str::to_owned).collect();
         Some(note)
-    }
-
-    /// The enabled users of the backup that `env` does not have, and that were not erased.
-    async fn returning_users(&self, env: &str, Users(mut users): Users) -> Result<Vec<String>> {
-        let base = self.base.iter().find(|one| one.name == USERS);
-        for page in base.map_or(&[][..], |users| &users.pages) {
-            let items = self.chain.page(page).await;
-            // The restore itself reports a damaged page.
-            let items: Vec<Item> = items.or_else(|error| error.into_damage().map(|_| Vec::new()))?;
-            for (id, name) in items.iter().filter_map(user) {
-                users.entry(id).or_insert(name);
-            }
-        }
-        let mut present = self.cluster.documents(env, USERS);
-        while let Some(page) = present.try_next().await? {
-            for id in page.iter().filter_map(|one| text_of(&one.document, "_id")) {
-                users.remove(&id);
-            }
-        }
-        let (mut erasures, mut present) = (self.erasures.clone(), self.cluster.documents(env, ERASURES));
-        while let Some(page) = present.try_next().await? {
-            for one in page {
-                erasures::add(&mut erasures, &one.document);
-            }
-        }
-        let erased = erasures.values().filter_map(|one| one.get_document("subject").ok()?.get_array("uids").ok());
-        for uid in erased.flatten().filter_map(bson::Bson::as_str) {
-            users.remove(uid);
-        }
-        Ok(users.into_values().flatten().collect())
     }
 }

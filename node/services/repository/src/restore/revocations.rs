@@ -96,6 +96,9 @@ fn revoked(latest: &Latest, collection: &str, document: &[u8]) -> Option<Kind> {
             let later = parsed(find(USERS, &id).or(find(REMOVED_USERS, &id))?)?;
             let mut user = parsed(document)?;
             revoke(&mut user, &later);
+            if find(USERS, &id).is_none() && !later.contains_key("returns_enabled") {
+                user.insert("disabled", true);
+            }
             if text_of(document, "openid").is_some_and(|openid| !has_openid(&later, &openid)) {
                 user.insert(GAVE_UP_OPENID, true);
             }

@@ -18,7 +18,7 @@ const isCurrent = (model, env) => model.contentAt(env)?.id === model.live[env].i
 /** @param {System} system @param {Step} step @param {Model} model */
 async function restore(system, { env, target = env, moment, collection }, model) {
   const made = system.created[moment ?? model.newest[env]];
-  const words = ['restore', '--env', env, '--yes'];
+  const words = ['restore', '--env', env, '--access', 'backup', '--yes'];
   if (target !== env) words.push('--as', target);
   if (moment) words.push('--at', made[env]);
   if (collection) words.push('--collection', collection);
@@ -100,7 +100,7 @@ const KINDS = {
     // The result is known if each name is deleted, or purged, or has a known last moment.
     when: (model) => Object.keys(model.live).length > 0 && [...model.usedNames].every((env) =>
       (model.live[env] ? isCurrent(model, env) && model.isRestorable({ env }) : model.disk.deleted[env] || model.disk.purged.has(env))),
-    run: (system) => system.backup('restore', '--all', '--yes'),
+    run: (system) => system.backup('restore', '--all', '--access', 'backup', '--yes'),
     apply: (model, { id }) => Object.keys(model.live).forEach((env) => model.restore({ id, env, target: env })),
   },
   pruneNothing: {

@@ -112,7 +112,7 @@ const KINDS = {
     apply(model, step) {
       endSessions(model, step);
       const [{ users, removed }, user] = [model.live[step.env], model.userId(step.env, step.username)];
-      removed[user] = users[user];
+      removed[user] = { ...users[user], disabled: true };
       delete users[user];
     },
   },
