@@ -3635,7 +3635,7 @@ export interface RestoreJob {
 /** Something to know before confirming a restore. */
 export interface RestoreNote {
   /**
-   * `damaged_backup`, `other_history`, `other_timeline`, `returning_users`, `old_credentials`, `policy`, `payments`, `rules`,
+   * `damaged_backup`, `other_history`, `other_timeline`, `access`, `old_credentials`, `policy`, `payments`, `rules`,
    * `timers`, `delayed_calls`, `expiry`, `outside_calls`, `unhandled_changes`, `merged`, `replaced_secrets`, `not_backed_up`, `revoked_keys`,
    * `unread_erasures`, `pending_files`, `open_orders`, `later_refunds` and others. A difference in settings has a
    * sort and `_added`, `_removed` or `_changed`, such as `indexes_removed`.
@@ -3836,6 +3836,11 @@ export interface RunRestoreRequest {
   cluster?: string | undefined;
   /** Leaves out damaged objects and reports them, instead of failing. */
   skipsDamaged?: boolean | undefined;
+  /**
+   * Which rules and access settings a restore in place ends with: `present` or `backup`. If they differ and this is empty, a dry
+   * run has the note `access`, and the restore fails with `failed_precondition`.
+   */
+  access?: string | undefined;
 }
 
 export interface RunRestoreResponse {
@@ -5031,7 +5036,7 @@ export type WriteDocumentsResponse = Record<string, never>;
 
 /** Methods with one answer. */
 export interface Methods {
-  /** Adds a receiver, or replaces all its settings. */
+  /** Adds a receiver, or changes it. An empty format or language keeps the stored one, and so does an empty secret if the format stays. */
   'Alerts/SetAlertReceiver': { request: SetAlertReceiverRequest; answer: AlertReceiver };
   /** The receivers, without their URLs and secrets. */
   'Alerts/ListAlertReceivers': { request: ListAlertReceiversRequest; answer: ListAlertReceiversResponse };
