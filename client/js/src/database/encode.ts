@@ -4,7 +4,7 @@
 import { invalid, wrongType } from '../errors';
 import { emptyObject, flatten, isList, type Members } from '../objects';
 import { Condition, Operator, UpdateOperator } from './commands';
-import { encode, fieldsOf, hasOperator, isDocument, isPattern } from './values';
+import { checkDepth, encode, fieldsOf, hasOperator, isDocument, isPattern } from './values';
 
 const LOGICAL = ['$and', '$or', '$nor'];
 /** Operators that apply to the whole document, wherever they are written. */
@@ -21,15 +21,28 @@ export function encodeExpression(value: unknown, depth = 0): unknown {
   });
 }
 
+/** Options that commands set to undefined if they are not given. */
+const OPTION = /^\$(options|language|\w+Sensitive|m..Distance|geometry|centerSphere)$/;
+
+/** The condition of a write must not silently become wider because a variable is undefined. */
+function requireDefined(value: unknown, path: string, depth: number): void {
+  checkDepth(depth);
+  if (value === undefined) throw invalid(`the condition on ${path || 'a field'} is undefined; to omit it, write { ...(value && { field: value }) }`);
+  if (value instanceof Operator) requireDefined(value.operand, path, depth + 1);
+  if (!isList(value) && !isDocument(value)) return;
+  for (const [name, member] of Object.entries(value)) {
+    if (!OPTION.test(name)) requireDefined(member, isList(value) ? path : join(path, name), depth + 1);
+  }
+}
+
 class FilterEncoder {
-  /** A filter for a write must not silently become wider because a variable is undefined. */
   constructor(private readonly forWrite: boolean) {}
 
   /** The filter that `condition` places on the field `path`, or on the document or array element if that is empty. */
   filter(condition: unknown, path: string, depth: number): Members {
     const clauses = this.clauses(condition, path, depth + 1);
     if (this.forWrite && clauses.length === 0 && Object.keys(condition as Members).length > 0) {
-      throw invalid('every value of a condition is undefined or empty, so it would match all documents');
+      throw invalid('every value of a condition is empty, so it would match all documents');
     }
     const merged = emptyObject();
     for (const clause of clauses) {
@@ -79,6 +92,7 @@ export function encodeFilter(condition: unknown, forWrite = false): Members {
   // Published apps rely on WeChat accepting this text.
   if (condition === '{}' && !forWrite) return {};
   if (!isDocument(condition) && !(condition instanceof Operator)) throw wrongType('the condition', 'an object or a command');
+  if (forWrite) requireDefined(condition, '', 0);
   return new FilterEncoder(forWrite).filter(condition, '', 0);
 }
 

@@ -50,7 +50,7 @@ export function fieldsOf(document: Members, depth: number): [string, unknown][] 
   return Object.entries(document).filter(([name, value]) => value !== undefined && typeof value !== 'function' && name !== VIEW_DATA);
 }
 
-function checkDepth(depth: number): void {
+export function checkDepth(depth: number): void {
   if (depth > DEPTH_MAX) throw mistake(-402001, `the value is circular or nested more than ${DEPTH_MAX} levels deep`);
 }
 

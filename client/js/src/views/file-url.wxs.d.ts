@@ -8,7 +8,7 @@ export interface ViewData {
   aliases: string[];
   /** Names the user whose rules apply, in base64url. Empty if files are public. */
   token: string;
-  /** Signs the path of each file that `token` is to open. Clusters below feature level 6 issue none. */
+  /** Signs the path of each file that `token` is to open. */
   key?: number[];
   /** A token is needed, or may be, and has not arrived. */
   waiting: boolean;

@@ -60,7 +60,18 @@ test('where().update() and where().remove() change every match', async () => {
 
 test('a write whose condition would match more than it says is refused', async () => {
   const { items, ids, _ } = await user({ a: { n: 1 }, b: { n: 2 } });
-  await fails(items.where({ n: undefined }).remove(), -401002, /would match all documents/);
+  await fails(items.where({ n: {} }).remove(), -401002, /would match all documents/);
+  const widened = [
+    { goods: undefined }, { goods: undefined, n: _.gt(0) }, { goods: { id: undefined }, n: 1 }, _.and({ n: 1 }, { goods: undefined }),
+    { goods: _.neq(undefined) }, { goods: _.nin([undefined]) }, { goods: _.not(_.elemMatch({ id: undefined, count: 1 })) }, { goods: { $ne: undefined } },
+  ];
+  for (const condition of widened) {
+    await fails(items.where(condition).remove(), -401002, /condition on goods\S* is undefined/);
+    await fails(items.where(condition).update({ data: { n: 0 } }), -401002, /condition on goods\S* is undefined/);
+  }
+  await fails(items.doc('a').update({ data: { list: _.pull({ id: undefined, count: 1 }) } }), -401002, /condition on id is undefined/);
+  const outside = _.geoWithin({ centerSphere: [[0, 0], 0.1] });
+  assert.equal((await items.where({ place: outside }).remove()).stats.removed, 0);
   await fails(items.where(_.or({ n: 9 }, { m: undefined })).update({ data: { n: 0 } }), -401002);
   await fails(items.where({ n: _.gt(0) }).limit(1).remove(), -401002, /limit\(\)/);
   await fails(items.doc(undefined).remove(), -401003);
