@@ -83,7 +83,11 @@ before(async () => {
   const pem = write('server.pem', '');
   execFileSync('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj', '/CN=test', '-keyout', pem, '-out', `${pem}.crt`], { stdio: 'ignore' });
   const echo = (socket) => socket.on('error', () => {}).once('data', (key) => socket.end(arrive(key)));
-  const respond = ({ url, headers }, response) => response.end(url === '/mark' ? JSON.stringify(mark(headers.authorization)) : arrive(headers.key));
+  const respond = ({ url, headers }, response) => {
+    const keyOfSdk = headers['x-sdk-version'] && /(?:fn|own)-(\w+)/.exec(headers.authorization)[1];
+    if (keyOfSdk) response.end(JSON.stringify({ total: 1, data: { arrival: arrive(keyOfSdk) } }));
+    else response.end(url === '/mark' ? JSON.stringify(mark(headers.authorization)) : arrive(headers.key));
+  };
   const udp = dgram.createSocket('udp4').on('message', (key, { port, address }) => udp.send(arrive(key), port, address));
   const all = {
     tcp: net.createServer(echo),
@@ -143,6 +147,46 @@ for (const [isShared, concurrency] of [[false, 1], [false, 4], [true, 1]]) {
     }
   });
 }
+
+/** Runs in a function. `shared` is an app of node-sdk 4 that all its calls use. */
+async function withSdk({ way, key, ports }, sdk, shared) {
+  const node = `http://127.0.0.1:${ports.gateway}`;
+  const endpoints = (app) => ['GATEWAY', 'CLOUD_API'].map((name) => app.request.getBaseEndPoint(name));
+  if (way === 'endpoints') return endpoints(shared);
+  if (way === 'elsewhere') return endpoints(sdk.init({ serviceUrl: `http://127.0.0.1:${ports.http}/admin` }));
+  const app = way === 'ownKey' ? sdk.init({ accessKey: `own-${key}`, serviceUrl: node }) : shared;
+  require('assert').deepEqual(endpoints(app), [node, node]);
+  if (way === 'user') return (await app.auth().getEndUserInfo('user-1')).userInfo.arrival;
+  return (await app.database().collection('orders').count()).total;
+}
+
+test('node-sdk 4 sends each request to the node with the key of its call, and waits for the mark if it has another key', async (t) => {
+  const sdk = JSON.stringify(path.join(process.env.YUNBASE_FUNCTIONS_DIR || __dirname, 'node_modules/node-sdk-4'));
+  const source = `const sdk = require(${sdk}); const shared = sdk.init(); exports.main = (event) => (${withSdk})(event, sdk, shared)`;
+  for (const [isShared, concurrency] of [[false, 4], [true, 1]]) {
+    const host = await new Host().start(t, { isShared, gatewayPort: ports.gateway });
+    const reasons = [];
+    host.on('action', ([, authorization], reply) => reply(mark(authorization))).on('alone', (why) => reasons.push(why));
+    const call = await host.define(source, concurrency);
+    const outcome = (event) => call({ ports, ...event });
+    for (const [way, value] of [['count', 1], ['user', 'ok']]) {
+      const overlapping = [newKey(), newKey()];
+      assert.deepEqual(await Promise.all(overlapping.map((key) => outcome({ way, key }))), Array(2).fill({ outcome: 'result', value }), way);
+      assert.deepEqual(overlapping.map(eventsOf), [['arrival'], ['arrival']], way);
+    }
+    const [granted, refused] = [newKey(), newKey('refused')];
+    assert.deepEqual(await outcome({ way: 'ownKey', key: granted }), { outcome: 'result', value: 1 });
+    assert.match((await outcome({ way: 'ownKey', key: refused })).value.message, /nothing was sent.*taken over/);
+    assert.deepEqual([granted, refused].map(eventsOf), [['mark', 'arrival'], ['mark']]);
+    if (!isShared) continue;
+
+    const neighbour = await host.define(source, concurrency);
+    const both = (port) => Array(2).fill(`http://127.0.0.1:${port}`);
+    assert.deepEqual((await neighbour({ ports, way: 'elsewhere' })).value, both(ports.http));
+    assert.deepEqual((await outcome({ way: 'endpoints' })).value, both(ports.gateway));
+    assert.deepEqual(reasons, []);
+  }
+});
 
 test('overlapping calls that share a pool each wait for their own mark', async (t) => {
   for (const [isShared, concurrency] of [[false, 4], [true, 1]]) {

@@ -1,18 +1,24 @@
 'use strict';
-// A missing OPENID never widens a query, whatever the field, SDK or transport, and optional filters keep working.
+// An undefined value never widens a write or a read by an id, nor does a missing OPENID widen any query, whatever the SDK or transport.
+// Optional filters of reads keep working.
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
 const { writeFileSync } = require('node:fs');
 const path = require('node:path');
 const { js2 } = require('../clients/js/apps');
-const { ANEW, call, cli, cliAside, collection, dev, eventually, folderOf, install, newFunction } = require('./harness');
+const { ANEW, _, call, cli, cliAside, collection, dev, eventually, failure, folderOf, install, newFunction } = require('./harness');
 const { newUser, newWechatUser } = require('./callers');
 
 const PROVIDED = ['wx-server-sdk', '@cloudbase/node-sdk'];
-/** One for each release of `@cloudbase/database` that the provided ones lack. */
-const OWN = ['wx-server-sdk-0.8', 'wx-server-sdk-1', 'wx-server-sdk-2.0', 'wx-server-sdk-2.2', 'wx-server-sdk-2', 'node-sdk-2.4'];
+/** One for each release of the database classes that the provided ones lack. */
+const OWN = ['wx-server-sdk-0.8', 'wx-server-sdk-1', 'wx-server-sdk-2.0', 'wx-server-sdk-2.2', 'wx-server-sdk-2', 'node-sdk-2.4', 'node-sdk-4'];
+/** Those with raw pipelines, and those with conditions in transactions. */
+const RAW = ['@cloudbase/node-sdk', 'node-sdk-4'];
+const CURRENT = ['wx-server-sdk', ...RAW];
 const REFUSED = /condition on `[\w.]+` is undefined.*no OPENID/;
+const WIDENED_WRITE = /is undefined, so the write would change more than it names.*omit it when it has no value, as in `\{ \.\.\./;
+const MISSING_ID = /is undefined.*no value for that id/;
 const DECLARE = /set the variable OPENID_OPTIONAL to true/;
 
 /** Runs in a function, and returns the number of documents or the error of each named case. `source` is how it reads the caller's id. */
@@ -29,7 +35,9 @@ async function run({ sdk = 'wx-server-sdk', name, cases, transport = 'direct', s
   }[source]();
   const db = (isWechat ? cloud : app).database();
   const [orders, _, mine] = [db.collection(name), db.command, () => ({ _openid: OPENID, state: 'open' })];
-  const closed = isWechat ? { data: { state: 'closed' } } : { state: 'closed' };
+  const change = (data) => (isWechat ? { data } : data);
+  const [closed, event] = [change({ state: 'closed' }), {}];
+  const commands = (command) => db.runCommands({ commands: [command] });
   const all = {
     get: () => orders.where(mine()).get(),
     count: () => orders.where(mine()).count(),
@@ -64,8 +72,31 @@ async function run({ sdk = 'wx-server-sdk', name, cases, transport = 'direct', s
     textMatch: () => orders.aggregate().match({ $text: _.text({ search: 'open' }) }).end(),
     noText: () => orders.where({ $text: _.text({ search: undefined }) }).get(),
     optionalUpdate: () => orders.where({ color: undefined, state: 'none' }).update(closed),
-    branch: () => orders.where(_.and([{ state: 'open' }, _.or([{ no: 9 }, { phone: undefined }])])).update(closed),
-    clear: () => orders.where(_.and([{ kind: undefined }, { shop: undefined }])).remove(),
+    byId: () => orders.where({ _id: event.id, state: 'open' }).get(),
+    byIdCount: () => orders.where({ _id: _.neq(event.id) }).count(),
+    byIdMatch: () => orders.aggregate().match({ _id: event.id, state: 'open' }).end(),
+    byNestedId: () => orders.where(_.and([{ 'goods._id': event.id }, { state: 'open' }])).get(),
+    byBuyer: () => orders.where({ buyer_openid: event.openid, state: 'open' }).get(),
+    byIdUpdate: () => orders.where({ _id: event.id, state: 'open' }).update(closed),
+    byIdRemove: () => orders.where({ _id: event.id, state: 'open' }).remove(),
+    byIdFacet: () => orders.options({ raw: true }).aggregate([{ $facet: { own: [{ $match: { _id: event.id } }] } }]).end(),
+    byIdCommand: () => commands({ find: name, filter: { _id: event.id } }),
+    amongIds: () => orders.where({ _id: _.in([uid, event.id]) }).get(),
+    documentRemove: () => orders.doc(event.id).remove(),
+    numberUpdate: () => orders.where(_.and([{ no: event.no }])).update(closed),
+    numberRemove: () => orders.where({ no: event.no, state: 'open' }).remove(),
+    othersRemove: () => orders.where({ no: _.nin([event.no]) }).remove(),
+    elementUpdate: () => orders.where({ items: _.elemMatch({ sku: event.sku, count: 1 }) }).update(closed),
+    numberTransaction: () => db.runTransaction((transaction) => transaction.collection(name).where({ no: event.no, state: 'open' }).update(closed)),
+    numberReturning: () => orders.where({ no: event.no, state: 'open' }).updateAndReturn(closed),
+    numberOutput: () => orders.options({ raw: true }).aggregate([{ $match: { no: event.no } }, { $limit: 1 }, { $out: name }]).end(),
+    numberCommand: () => commands({ delete: name, deletes: [{ q: { no: event.no }, limit: 0 }] }),
+    pull: () => orders.doc(uid).update(change({ items: _.pull({ sku: event.sku }) })),
+    rawPull: () => orders.where({ state: 'open' }).update(change({ $pull: { items: { sku: event.sku } } })),
+    omitted: () => orders.where({ ...(event.no !== undefined && { no: event.no }), state: 'none' }).remove(),
+    branch: () => orders.where(_.and([{ state: 'open' }, _.or([{ no: 9 }, {}])])).update(closed),
+    clear: () => orders.where(_.and([{}, {}])).remove(),
+    closeAll: () => orders.where(_.and([{}])).update(closed),
     pattern: () => orders.where({ state: db.RegExp({ regexp: '^op' }) }).get(),
   };
   const outcomes = {};
@@ -111,7 +142,7 @@ function inChild({ how, ...event }) {
 }
 
 const [shop, outer, server, threaded, relaying, inner] = Array.from({ length: 6 }, newFunction);
-const [declared, desk, checkout, reader, passing] = Array.from({ length: 5 }, newFunction);
+const [declared, desk, reader, passing] = Array.from({ length: 4 }, newFunction);
 let orders, name, ann, webUser;
 
 test.before(async () => {
@@ -129,7 +160,6 @@ test.before(async () => {
     [inner]: { source: `${run}; exports.main = (event) => run(event, { event: () => event[event.member] })`, timeout: 60 },
     [declared]: { source: `${run}; exports.main = (event) => run(event, { userInfo: () => event.userInfo?.openId })`, timeout: 60, envVariables: { OPENID_OPTIONAL: 'true' } },
     [desk]: { source: `exports.main = ${forCustomer}`, timeout: 60, triggers: [{ type: 'http', path: `/${desk}` }] },
-    [checkout]: { source: `${run}; exports.main = (event) => run(event)`, timeout: 60, callers: ['@wechat', '@users'] },
     [server]: `${run}; require('http').createServer((request, response) => request.on('data', async (body) =>
       response.end(JSON.stringify(await run(JSON.parse(body), { context: () => request.headers['x-wx-openid'] }))))).listen(9000)`,
   });
@@ -146,7 +176,7 @@ test.before(async () => {
   install(path.join(folder, relaying));
   await cliAside('deploy', folder);
   [ann, webUser] = await Promise.all([newWechatUser(), newUser()]);
-  orders = await collection([ann.openid, webUser.uid].map((id) => ({ _openid: id, owner: id, state: 'open' })));
+  orders = await collection([ann.openid, webUser.uid].map((id) => ({ _id: id, _openid: id, owner: id, state: 'open', items: [{ sku: 'a', count: 1 }] })));
   name = orders.collectionName;
 });
 
@@ -159,16 +189,21 @@ async function assertRefuses(pattern, data, token, target) {
   for (const one of data.cases) assert.match(String(outcomes[one]), pattern, `${one} of ${JSON.stringify(data)}: ${outcomes[one]}`);
 }
 
+async function assertUnchanged() {
+  const { data } = await orders().field({ _id: false, state: true, items: true }).get();
+  assert.deepEqual(data, Array(2).fill({ state: 'open', items: [{ sku: 'a', count: 1 }] }));
+}
+
 for (const sdk of [...PROVIDED, ...OWN]) {
   test(`${sdk} refuses a web user and a key every undefined condition, and serves a WeChat user her own order`, async () => {
     const reads = ['get', 'count', 'equal', 'among', 'either', 'nested', 'match', 'rawLookup', 'optional'];
     reads.push('owner', 'ownerEqual', 'ownerMatch', 'ownerOrUid', 'ownerAndComment', 'own', 'ownAnd');
     const writes = ['update', 'remove', 'ownerUpdate', 'chained'];
-    if (PROVIDED.includes(sdk)) {
+    if (CURRENT.includes(sdk)) {
       reads.push('expression', 'pipeline', 'transaction');
       writes.push('transactionWrite');
     }
-    if (sdk === '@cloudbase/node-sdk') {
+    if (RAW.includes(sdk)) {
       reads.push('rawPipeline');
       writes.push('returning', 'output');
     }
@@ -176,7 +211,26 @@ for (const sdk of [...PROVIDED, ...OWN]) {
     await assertRefuses(/is undefined.*--as/, { sdk, cases: [...reads, ...writes] });
     assert.deepEqual(await ask({ sdk, cases: ['pattern'] }, webUser.token), { pattern: 2 });
     assert.deepEqual(await ask({ sdk, cases: ['get', 'count', 'owner', 'optional', 'pattern'] }, ann.token), { get: 1, count: 1, owner: 1, optional: 2, pattern: 2 });
-    assert.equal((await orders().where({ state: 'open' }).count()).total, 2);
+    await assertUnchanged();
+  });
+
+  test(`${sdk} refuses a WeChat user a write with an undefined condition, and a read with an undefined id`, async () => {
+    const byId = ['byId', 'byIdCount', 'byIdMatch', 'byNestedId', 'byBuyer', 'byIdUpdate', 'byIdRemove'];
+    const writes = ['numberUpdate', 'numberRemove', 'othersRemove', 'rawPull'];
+    if (CURRENT.includes(sdk)) writes.push('elementUpdate', 'numberTransaction', 'pull');
+    if (RAW.includes(sdk)) {
+      byId.push('byIdFacet');
+      writes.push('numberReturning', 'numberOutput');
+    }
+    if (sdk === 'node-sdk-4') {
+      byId.push('byIdCommand');
+      writes.push('numberCommand');
+    }
+    await assertRefuses(MISSING_ID, { sdk, cases: byId }, ann.token);
+    await assertRefuses(WIDENED_WRITE, { sdk, cases: writes }, ann.token);
+    await assertRefuses(/docId|`_id` is undefined/, { sdk, cases: ['documentRemove'] }, ann.token);
+    assert.deepEqual(await ask({ sdk, cases: ['amongIds', 'omitted', 'replaced'] }, ann.token), { amongIds: 1, omitted: 0, replaced: 0 });
+    await assertUnchanged();
   });
 }
 
@@ -185,7 +239,6 @@ test('an optional filter needs OPENID_OPTIONAL, whether or not the function read
     for (const target of [shop, server]) await assertRefuses(DECLARE, { source, cases: ['optional'] }, webUser.token, target);
     assert.deepEqual(await ask({ source, cases: ['optional'] }, webUser.token, declared), { optional: 2 });
   }
-  assert.deepEqual(await ask({ cases: ['optionalUpdate'] }, undefined, declared), { optionalUpdate: 0 });
 });
 
 test('the options that the SDK adds to a text search are no conditions', async () => {
@@ -197,7 +250,11 @@ test('the options that the SDK adds to a text search are no conditions', async (
   }
 });
 
-test('OPENID_OPTIONAL allows no condition on an id', async () => {
+test('OPENID_OPTIONAL allows no write, and no condition on an id', async () => {
+  for (const token of [ann.token, webUser.token, undefined]) {
+    await assertRefuses(WIDENED_WRITE, { cases: ['optionalUpdate', 'numberRemove'] }, token, declared);
+    await assertRefuses(MISSING_ID, { cases: ['byId', 'byIdMatch'] }, token, declared);
+  }
   const { get } = await ask({}, webUser.token, declared);
   assert.match(String(get), REFUSED);
   assert.doesNotMatch(get, DECLARE);
@@ -261,10 +318,12 @@ test('an HTTP function and a child process decide by each caller', async () => {
   await Promise.all([[server, {}], [threaded, { sdk, how: 'fork' }], [threaded, { sdk, how: 'spawn' }]].map(async ([target, data]) => {
     const [, wechat, administrator] = await Promise.all([
       assertRefuses(REFUSED, { ...data, cases: ['get', 'owner', 'optional'] }, webUser.token, target),
-      ask({ ...data, cases: ['get', 'owner', 'optional'] }, ann.token, target),
+      ask({ ...data, cases: ['get', 'owner', 'optional', 'numberRemove'] }, ann.token, target),
       ask({ ...data, cases: ['remove', 'get', 'owner'] }, undefined, target),
     ]);
-    assert.deepEqual(wechat, { get: 1, owner: 1, optional: 2 });
+    const { numberRemove, ...reads } = wechat;
+    assert.deepEqual(reads, { get: 1, owner: 1, optional: 2 });
+    assert.match(String(numberRemove), WIDENED_WRITE);
     for (const outcome of Object.values(administrator)) assert.match(String(outcome), /--as/);
   }));
 });
@@ -299,11 +358,6 @@ test('a timer and a server with a key are refused a read too', async () => {
   assert.match((await response.json()).resp_data, /`_openid` is undefined.*--as/);
 });
 
-test('a user of a function that lists WeChat and users reads with an undefined condition, but does not write', async () => {
-  await assertRefuses(/`color` is undefined.*no notice from WeChat/, { cases: ['optionalUpdate'] }, ann.token, checkout);
-  assert.deepEqual(await ask({ cases: ['optional', 'get', 'replaced'] }, ann.token, checkout), { optional: 2, get: 1, replaced: 0 });
-});
-
 const EMPTY_BRANCH = /alternative of `or` is empty/;
 
 /** Sends a raw command whose filter has an emptied alternative. */
@@ -314,14 +368,16 @@ async function commandWithBranch(target) {
   return (await fetch(`${node}/v1/database/instances/(default)/databases/(default)/commands`, { method: 'POST', headers, body })).text();
 }
 
-test('no caller or declaration allows a write with an emptied alternative, or a removal without conditions', async () => {
+test('no caller or declaration allows a write with an empty alternative, or with only empty conditions', async () => {
   for (const token of [ann.token, webUser.token, undefined]) {
-    const { branch, clear } = await ask({ cases: ['branch', 'clear'] }, token, declared);
-    assert.match(String(branch), EMPTY_BRANCH);
-    assert.match(String(clear), /every condition of `and`/);
+    await assertRefuses(EMPTY_BRANCH, { cases: ['branch'] }, token, declared);
+    await assertRefuses(/every condition of `and`/, { cases: ['clear', 'closeAll'] }, token, declared);
   }
   assert.match(await commandWithBranch(name), EMPTY_BRANCH);
   const db = (await js2(webUser.token, new URL(node).host)).database();
   const query = db.collection(name).where(db.command.and([{ state: 'open' }, db.command.or([{ no: 9 }, { phone: undefined }])]));
   assert.match((await query.update({ state: 'closed' }).catch((error) => error)).message, EMPTY_BRANCH);
+  const onServer = await failure(orders().where(_.and([{ no: undefined }])).update({ state: 'closed' }));
+  assert.equal(onServer.code, 'INVALID_PARAM');
+  await assertUnchanged();
 });

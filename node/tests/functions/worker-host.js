@@ -10,13 +10,13 @@ const { write } = require('../lib/programs');
 const PROGRAM = path.join(__dirname, '../../workers/src/worker/js/worker.js');
 /** The types of `frames.js`. */
 const TO_WORKER = { start: 1, assign: 2, invoke: 3, reply: 6, share: 48, define: 49, call: 50 };
-const [LOADED, ACTION] = [17, 26];
+const [LOADED, ACTION, ALONE] = [17, 26, 68];
 /** @type {Record<number, string>} */
 const OUTCOMES = { 19: 'result', 25: 'result', 21: 'threw', 67: 'refused', 71: 'out of memory' };
 const SECRET = 'secret';
 let folders = 0;
 
-/** Emits `action` with the lines of a request and a function that answers it. */
+/** Emits `action` with the lines of a request and a function that answers it, and `alone` with the reason why a function cannot share a worker. */
 class Host extends EventEmitter {
   #calls = 0;
   #versions = 0;
@@ -40,7 +40,8 @@ class Host extends EventEmitter {
     this.setMaxListeners(0);
     this.#isShared = isShared;
     const network = { gatewayPort, origins: [], proxyPort: null };
-    this.#send(TO_WORKER.start, 0, { environment: {}, network, preload: null, lineBytesMax: 1e4, logBytesMax: 1e5, resultBytesMax: 1e5 });
+    const environment = { TCB_CONTEXT_CNFG: JSON.stringify({ URL: `http://127.0.0.1:${gatewayPort}/admin` }), SCF_NAMESPACE: 'demo', TENCENTCLOUD_REGION: 'test' };
+    this.#send(TO_WORKER.start, 0, { environment, network, preload: null, lineBytesMax: 1e4, logBytesMax: 1e5, resultBytesMax: 1e5 });
     const sharing = { environment: {}, processVariables: [], allowedHosts: [], memoryBytes: memoryMib << 20, idleMs: 1e6, ageMs: 1e6, callsMax: 1e6 };
     if (isShared) this.#send(TO_WORKER.share, 0, sharing);
     return this;
@@ -62,7 +63,8 @@ class Host extends EventEmitter {
       await once(this, 'loaded');
     }
     return async (event = {}) => {
-      const [id, identity, head] = [++this.#calls, JSON.stringify({ TENCENTCLOUD_SECRETID: `fn-${event.key}`, WX_OPENID: event.openid }), Buffer.alloc(13)];
+      const identity = JSON.stringify({ TENCENTCLOUD_SECRETID: `fn-${event.key}`, TENCENTCLOUD_SECRETKEY: SECRET, WX_OPENID: event.openid });
+      const [id, head] = [++this.#calls, Buffer.alloc(13)];
       head.writeUInt32LE(version, 0);
       head.writeUInt32LE(identity.length, 5);
       head.writeUInt32LE('{}'.length, 9);
@@ -97,6 +99,7 @@ class Host extends EventEmitter {
   /** @param {number} type @param {number} id @param {string} text */
   #receive(type, id, text) {
     if (type === LOADED) this.emit('loaded');
+    else if (type === ALONE) this.emit('alone', text);
     else if (type === ACTION) this.emit('action', text.split('\n'), (/** @type {object} */ body) => this.#send(TO_WORKER.reply, id, body));
     else if (type in OUTCOMES) this.emit(`outcome ${id}`, { outcome: OUTCOMES[type], value: text && JSON.parse(text) });
   }

@@ -30,9 +30,6 @@ use self::rule::{Link, Verdict};
 use crate::calls::{Parts, Resolved, is_client};
 use crate::identity::Prepared;
 
-/// Tells the worker that a user calls a handler, so that the members of WeChat's events are undefined; see `openid.js`.
-const WITHOUT_NOTICE: &str = "YUNBASE_CALL_WITHOUT_NOTICE";
-/// Nodes below level 6 recognize this refusal by the words "is a callback of WeChat".
 const CALLBACK_REASON: &str =
     ", because it is a callback of WeChat or is called by one, through which users could forge payments";
 
@@ -160,16 +157,11 @@ impl Parts {
         deadline: Instant,
     ) -> Result<Prepared, Failure> {
         let (runnable, sender) = (&*resolved.runnable, resolved.sender.as_deref());
-        let (function, (policy, verdict)) = (&call.function, self.verdict(call, resolved).await?);
-        let mut prepared = self.identities.invocation(call, runnable, verdict == Verdict::Trusted, deadline).await?;
+        let (function, (_, verdict)) = (&call.function, self.verdict(call, resolved).await?);
+        let prepared = self.identities.invocation(call, runnable, verdict == Verdict::Trusted, deadline).await?;
         if let Some(sender) = sender.filter(|_| prepared.has_lost_claim) {
             let problem = "`openId` and `appId` were removed from `userInfo`, because a user may have chosen them";
             self.trace_refusal(call, USER_INFO, &refusal(problem, function, sender, false));
-        }
-        // The branch for failed payments would close every order whose number equals `undefined`.
-        let is_users_own = matches!(verdict, Verdict::NoImitation | Verdict::NoOrderNumber);
-        if is_users_own && policy.callers(function).is_some_and(|list| list.admits(WECHAT)) {
-            prepared.invocation.identity.insert(WITHOUT_NOTICE, "true".to_owned());
         }
         Ok(prepared)
     }

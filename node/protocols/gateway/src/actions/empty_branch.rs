@@ -8,7 +8,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::op::Op;
 
 const EMPTY_BRANCH: &str = "an alternative of `or` is empty or has only undefined values, so the write's `or` matches all documents; omit that alternative";
-const EMPTY_CONDITIONS: &str = "every condition of `and` is empty or has only undefined values, so the removal matches all documents; to remove them all, use `where({_id: _.exists(true)})`";
+const EMPTY_CONDITIONS: &str = "every condition of `and` is empty or has only undefined values, so the write matches all documents; to write to all of them, use `where({_id: _.exists(true)})`";
 
 /// Which documents a filter matches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,11 +44,10 @@ pub(crate) fn check(op: &Op) -> Result<(), Failure> {
         Op::Remove { filter, .. } => scope(filter),
         _ => return Ok(()),
     };
-    let problem = match (scope, op) {
-        (Scope::AllByEmptyBranch | Scope::Widened, _) => EMPTY_BRANCH,
-        // An update with optional filters may well be meant for all documents.
-        (Scope::AllByEmptyConditions, Op::Remove { .. }) => EMPTY_CONDITIONS,
-        _ => return Ok(()),
+    let problem = match scope {
+        Scope::AllByEmptyBranch | Scope::Widened => EMPTY_BRANCH,
+        Scope::AllByEmptyConditions => EMPTY_CONDITIONS,
+        Scope::All | Scope::Restricted => return Ok(()),
     };
     Err(Failure::new(ErrorCode::InvalidParam, problem, Retry::Never))
 }
@@ -75,8 +74,29 @@ fn branches(list: RawBsonRef<'_>) -> impl Iterator<Item = Scope> {
 #[cfg(test)]
 mod tests {
     use bson::rawdoc;
+    use yunbase_docdb_core::op::UpdateOp;
 
     use super::*;
+
+    #[test]
+    fn an_and_of_empty_conditions_neither_updates_nor_removes() {
+        for (filter, is_refused) in [
+            (rawdoc! { "$and": [{}] }, true),
+            (rawdoc! { "$and": [{}, { "$and": [{}] }] }, true),
+            (rawdoc! { "$and": [{}, { "open": true }] }, false),
+            (rawdoc! { "_id": { "$exists": true } }, false),
+        ] {
+            let update = UpdateOp { filter: filter.clone(), ..UpdateOp::default() };
+            let collection = || "orders".to_owned();
+            for op in [
+                Op::Update { collection: collection(), update },
+                Op::Remove { collection: collection(), filter: filter.clone(), multi: true },
+            ] {
+                let code = check(&op).err().map(|failure| failure.code);
+                assert_eq!(code, is_refused.then_some(ErrorCode::InvalidParam), "{filter:?}");
+            }
+        }
+    }
 
     #[test]
     fn an_empty_branch_is_found_wherever_it_widens_a_filter() {

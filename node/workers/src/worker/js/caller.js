@@ -15,8 +15,6 @@ const { includes } = require('./intrinsics');
  * @typedef {object} Caller
  * @property {Notes} call
  * @property {string} [openid]
- * @property {string} [withoutNotice] Set if a client calls a payment callback or a push handler, which may query by an absent order
- *   number. It must not write by one.
  * @property {boolean} [isPrivileged] An administrator or the node itself, to whom a refusal gives other advice.
  */
 
@@ -30,9 +28,8 @@ const load = require;
  * @returns {Caller}
  */
 function callerOfVariables(call, identity) {
-  const withoutNotice = identity.YUNBASE_CALL_WITHOUT_NOTICE;
-  if (call.hasHiddenId) return { call, withoutNotice };
-  return { call, withoutNotice, openid: identity.WX_OPENID, isPrivileged: Boolean(identity.YUNBASE_PRIVILEGED_CALL) };
+  if (call.hasHiddenId) return { call };
+  return { call, openid: identity.WX_OPENID, isPrivileged: Boolean(identity.YUNBASE_PRIVILEGED_CALL) };
 }
 
 /** @returns {() => Caller | undefined} Gives the caller of the worker's running call. */
@@ -84,4 +81,4 @@ function followRequests() {
   return () => storage.getStore();
 }
 
-module.exports = { callerOfVariables, followCalls, followRequests };
+module.exports = { followCalls, followRequests };

@@ -1,17 +1,17 @@
 'use strict';
 /*
- * The rule on undefined conditions. Every SDK drops them, so a function that was written for WeChat users
- * would serve the documents of all users to a caller without an OPENID.
+ * The rule on undefined conditions. Every SDK drops them, so a query by a missing value would reach the documents of all users.
  *
- * In such a call, every undefined condition throws. With the variable `OPENID_OPTIONAL`, only one on an openid field does.
- * One on a unionid field throws in any call.
+ * One throws in every write (`queries.js`), and on an id in every read. Any other is an optional filter, unless the call has no OPENID:
+ * then it may stand for that, and throws too, except with the variable `OPENID_OPTIONAL`.
  */
 const threads = require('node:worker_threads');
-const { callerOfVariables, followCalls, followRequests } = require('./caller');
+const { followCalls, followRequests } = require('./caller');
 const children = require('./children');
-const { applyRule } = require('./conditions');
 const { find } = require('./intrinsics');
-const { LACKS, isOnOpenid, isOnUnionid, refusal, report } = require('./refusals');
+const jsSdk = require('./js-sdk');
+const queries = require('./queries');
+const { LACKS, isOnId, isOnOpenid, isOnUnionid, readRefusal, report } = require('./refusals');
 
 /** @typedef {import('./caller').Caller & {isUnknown?: boolean}} Caller */
 
@@ -25,29 +25,32 @@ let currentCaller;
 
 const isDeclared = () => (process.env.OPENID_OPTIONAL ?? process.env[INHERITED] ?? threads.getEnvironmentData(INHERITED)) === 'true';
 
-/** @param {Caller} caller */
+/** Why a call has no OPENID. @param {Caller} caller */
 function lackOf(caller) {
   if (caller.isPrivileged) return LACKS.user;
   if (caller.isUnknown) return LACKS.knownCaller;
-  if (caller.call.hasHiddenId) return LACKS.idInEvent;
-  return caller.openid ? LACKS.unionid : LACKS.openid;
+  return caller.call.hasHiddenId ? LACKS.idInEvent : LACKS.openid;
 }
 
-/** @type {import('./conditions').Rule} */
-function rule(dropped) {
+/** Throws unless a read may drop these conditions. @param {import('./conditions').Dropped[]} dropped */
+function checkRead(dropped) {
   const caller = currentCaller();
-  const onId = find(dropped, (one) => isOnUnionid(one) || (!caller.openid && isOnOpenid(one)));
-  const refused = onId ?? (caller.openid || isDeclared() ? undefined : dropped[0]);
-  if (!refused) return caller.withoutNotice ? refusal(dropped[0], LACKS.notice) : undefined;
-  if (!onId) report(caller.call);
-  throw refusal(refused, lackOf(caller), !onId);
+  const onId = find(dropped, isOnId);
+  if (onId) {
+    if (!caller.openid && (isOnOpenid(onId) || isOnUnionid(onId))) throw readRefusal(onId, lackOf(caller));
+    throw readRefusal(onId, isOnUnionid(onId) ? LACKS.unionid : LACKS.id);
+  }
+  if (caller.openid || isDeclared()) return;
+  report(caller.call);
+  throw readRefusal(dropped[0], lackOf(caller), true);
 }
 
 /** @param {() => Caller | undefined} caller */
 function start(caller) {
   currentCaller = () => caller() ?? UNKNOWN;
   threads.setEnvironmentData(INHERITED, String(isDeclared()));
-  applyRule(rule);
+  queries.start(checkRead);
+  jsSdk.start();
   children.setVariables(variablesForChild);
 }
 
@@ -70,7 +73,7 @@ function variablesForChild(own) {
 // Each thread calls one of these four functions, before any code of a function.
 const startForCalls = () => start(followCalls());
 const startForRequests = () => start(followRequests());
-const startForThread = () => start(() => ({ ...UNKNOWN, withoutNotice: callerOfVariables({}, process.env).withoutNotice }));
+const startForThread = () => start(() => UNKNOWN);
 function startForChild() {
   const caller = JSON.parse(process.env.YUNBASE_CALLER ?? 'null');
   start(() => caller);

@@ -92,7 +92,7 @@ function trackFetch() {
   globalThis.fetch = async function fetch(input, options) {
     let progress = () => IN_PROGRESS;
     holds.add(progress, () => progress());
-    holds.noteRequest(false);
+    holds.noteRequest('X-SDK-Version' in Object(options?.headers));
     try {
       // In a shared worker, the inner of the two wrappers no longer knows the instance.
       const context = (calls.instance() ? undefined : fetching.getStore()) ?? calls.context();

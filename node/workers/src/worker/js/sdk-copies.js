@@ -2,6 +2,8 @@
 /*
  * One copy of each SDK version for all instances of a shared worker, from the first package that brings it. Only an SDK's top
  * module, which holds the settings of `init`, is evaluated for each instance. The little state below it is kept by instance here.
+ *
+ * A release that is built on js-sdk is not shared, because that keeps its settings, addresses and sessions in module variables.
  */
 const { readFileSync } = require('node:fs');
 const path = require('node:path');
@@ -48,7 +50,7 @@ function manifestOf(folder) {
 function choose(request, file) {
   const own = /sdk|tcb/.test(request) ? packageFolder(file) : '';
   const { name = '', version, dependencies = {} } = own === '' ? {} : manifestOf(own);
-  if (!includes(NAMES, name)) return file;
+  if (!includes(NAMES, name) || '@cloudbase/js-sdk' in dependencies) return file;
   const { resolve } = Module.createRequire(path.join(own, 'package.json'));
   const below = NAMES.filter((other) => other in dependencies).map((other) => manifestOf(packageFolder(resolve(other))).version);
   const release = [name, version, ...below].join(' ');

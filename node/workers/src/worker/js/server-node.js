@@ -26,6 +26,9 @@ function movePort(port) {
 
 // `thread.js` prepares threads.
 if (isMainThread && process.env.YUNBASE_SERVER) {
+  if (parseInt(process.versions.node, 10) < 26) {
+    throw new Error(`${process.execPath} is Node.js ${process.versions.node}, but functions need version 26 or later; start the server with \`node\``);
+  }
   const { network, preload, port } = JSON.parse(process.env.YUNBASE_SERVER);
   // The worker has set these for programs that it cannot route. Libraries that see them often use them incorrectly.
   for (const name of PROXY_VARIABLES) if (process.env[name] === `http://127.0.0.1:${network.proxyPort}`) delete process.env[name];
