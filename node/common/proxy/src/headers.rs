@@ -11,8 +11,9 @@ pub const CREDENTIALS: &str = "x-yunbase-authorization";
 pub const NODE_ERROR: &str = "x-yunbase-error";
 
 /// Headers that servers trust because the platform sets them.
-const TRUSTED: [&str; 19] = [
+const TRUSTED: [&str; 21] = [
     "forwarded",
+    "x-authmethod",
     "x-cloudbase-context",
     "x-forwarded-for",
     "x-forwarded-host",
@@ -20,6 +21,7 @@ const TRUSTED: [&str; 19] = [
     "x-forwarded-proto",
     "x-original-forwarded-for",
     "x-real-ip",
+    "x-tcb-integration-id",
     "x-wx-appid",
     "x-wx-cloudbase-access-token",
     "x-wx-env",

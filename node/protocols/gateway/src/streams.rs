@@ -9,6 +9,7 @@
 //! A stream ends with its lease: within seconds after its caller has signed out, or its server has been deleted. A client's
 //! WebSocket, and a response after its first minute, also end when the server's rule or list of callers stops admitting that client.
 
+mod claims;
 mod redirects;
 
 use std::sync::Arc;
@@ -32,6 +33,7 @@ use yunbase_proxy::headers::{self, CREDENTIALS, NODE_ERROR};
 use yunbase_proxy::{Forwarded, HttpFunctions, check_path};
 use yunbase_upstreams::{ChatError, Upstreams};
 
+pub(crate) use self::claims::names_another_user;
 use self::redirects::Mount;
 pub(crate) use self::redirects::Unprefixed;
 use crate::bearer::{self, Identity};
@@ -102,8 +104,8 @@ pub(crate) struct Stream {
     pub(crate) target: String,
     /// The beginning of the client's path that `target` lacks.
     pub(crate) prefix: String,
-    /// Whether `Authorization` is for the node, and must not reach the server.
-    pub(crate) has_own_authorization: bool,
+    /// Whether `Authorization` must not reach the server, because it holds a key or names another user.
+    pub(crate) hides_authorization: bool,
 }
 
 pub(crate) fn is_web_function(uri: &Uri) -> bool {
@@ -156,6 +158,9 @@ pub(crate) async fn admit(
         qualifier: head::text(&parts.headers, "x-qualifier").map(str::to_owned),
         ..verified.into_call(state, Source::Call, address_of(parts))?
     };
+    let hides_authorization = is_key_in_authorization(parts)
+        || bearer::has_secret(state, parts)
+        || names_another_user(state, parts, &call).await?;
     Ok(Stream {
         server,
         lease: server.lease(state, &call, holder),
@@ -163,8 +168,14 @@ pub(crate) async fn admit(
         sender,
         target,
         prefix: String::new(),
-        has_own_authorization: !parts.headers.contains_key(CREDENTIALS) || bearer::has_secret(state, parts),
+        hides_authorization,
     })
+}
+
+/// Whether the node has taken a key or a signature from `Authorization`. A user's token stays there, for servers that decode it.
+fn is_key_in_authorization(parts: &Parts) -> bool {
+    let token = head::text(&parts.headers, "authorization").and_then(|value| value.strip_prefix("Bearer "));
+    !parts.headers.contains_key(CREDENTIALS) && !token.map(str::trim).is_some_and(bearer::is_access_token)
 }
 
 async fn identify(state: &GatewayState, parts: &Parts, body: &[u8], trace: &mut Trace) -> Result<Identity, Failure> {
@@ -250,7 +261,7 @@ impl Stream {
 
     async fn headers(&self, parts: &Parts, functions: &dyn HttpFunctions) -> Result<HeaderMap, Failure> {
         let mut own = headers::sanitized(parts);
-        if self.has_own_authorization {
+        if self.hides_authorization {
             own.remove(header::AUTHORIZATION);
         }
         headers::set(&mut own, "x-forwarded-prefix", &self.prefix);

@@ -11,7 +11,7 @@ const { retry } = require('../../lib/wait');
 const harness = require('./harness');
 
 const { cli, createCollection, createEnv, env, fails, listen, moduleOf, packages, project, request, same, secretId, secretKey, server, signedIn, urls, write } = harness;
-const CLAIMS = ['x-wx-openid', 'X_WX_OPENID', 'x-wx-appid', 'x-wx-unionid', 'x-wx-source', 'x-wx-env', 'x-wx-from-openid', 'x-cloudbase-context', 'x-original-forwarded-for'];
+const CLAIMS = ['x-wx-openid', 'X_WX_OPENID', 'x-wx-appid', 'x-wx-unionid', 'x-wx-source', 'x-wx-env', 'x-wx-from-openid', 'x-cloudbase-context', 'x-original-forwarded-for', 'x-authmethod', 'x-tcb-integration-id'];
 const FORGED = Object.fromEntries(CLAIMS.map((name) => [name, 'forged']));
 
 /** The same server is the function and the service. */
@@ -99,6 +99,24 @@ test('a path with auth needs credentials, and a secret key does not reach the fu
   assert.equal(status, 200);
   assert.ok(!text.includes(secretKey));
   assert.equal((await request(urls[1], { path: `/http/${env}/open/../closed/a` })).json.code, 'INVALID_PARAM');
+});
+
+test('a server that decodes Authorization finds no other user there, and an app keeps its own tokens', async () => {
+  const claimsOf = (token) => JSON.parse(Buffer.from(token.split('.')[1], 'base64'));
+  const unsigned = (claims) => `Bearer e30.${Buffer.from(JSON.stringify(claims)).toString('base64url')}.x`;
+  const other = await signedIn();
+  const [own, victim] = [claimsOf(user.token), claimsOf(other.token)];
+  assert.notEqual(own.sub, victim.sub);
+  const forged = [{ sub: victim.sub }, { uid: ` ${victim.sub}` }, { sub: own.sub, provider_sub: victim.openid }, { sub: 'nobody', provider_sub: 'o-unknown' }];
+  const ofApp = [{ sub: 'customer-77', role: 'staff' }, { sub: 77 }, { sub: own.sub, openid: own.openid }];
+  for (const route of ['/v1/functions/echo/a?webfn=true', '/v1/cloudrun/orders/a', `/http/${env}/closed/a`]) {
+    const seen = async (headers) => (await request(urls[0] + route, { headers })).json.headers.authorization;
+    const beside = (authorization) => seen({ authorization, 'x-yunbase-authorization': `Bearer ${user.token}` });
+    assert.equal(await seen(bearer()), `Bearer ${user.token}`, route);
+    for (const value of [...forged.map(unsigned), `Bearer ${other.token}`]) assert.equal(await beside(value), undefined, `${route} ${value}`);
+    assert.equal(await seen({ authorization: [`Bearer ${user.token}`, unsigned(forged[0])] }), undefined, route);
+    for (const value of ofApp.map(unsigned)) assert.equal(await beside(value), value, route);
+  }
 });
 
 test('FN08 js-sdk and the Mini Program client call a service and open its WebSocket', async () => {

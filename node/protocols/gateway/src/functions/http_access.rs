@@ -24,7 +24,7 @@ use super::{address_of, door, wait_longer};
 use crate::environment::Named;
 use crate::function_hosts::AtRoot;
 use crate::handler::Trace;
-use crate::streams::{Server, Stream, with_query};
+use crate::streams::{Server, Stream, names_another_user, with_query};
 use crate::{Backends, GatewayState, bearer, operator, overload, rest};
 
 /// Where such paths begin.
@@ -44,8 +44,8 @@ pub(crate) struct Resolved {
     /// What the function sees.
     path: String,
     pub(crate) is_server: bool,
-    /// Whether `Authorization` holds a secret of the cluster, which the function must not learn.
-    has_secret: bool,
+    /// Whether `Authorization` must not reach the function, because it holds a secret of the cluster or names another user.
+    hides_authorization: bool,
 }
 
 /// Finds the function of a request, and its caller.
@@ -84,11 +84,15 @@ pub(crate) async fn resolve(
         // An open path may use the header for purposes of its own.
         (_, false) => Verified::stranger(callee),
     };
+    let (sender, holder) = (verified.sender(state), Holder::of(verified.caller(), None));
+    let call = verified.into_call(state, Source::Http, address_of(parts))?;
+    let hides_authorization = bearer::has_secret(state, parts)
+        || (route.needs_credentials && names_another_user(state, parts, &call).await?);
     Ok(Resolved {
-        sender: verified.sender(state),
-        holder: Holder::of(verified.caller(), None),
-        call: verified.into_call(state, Source::Http, address_of(parts))?,
-        has_secret: bearer::has_secret(state, parts),
+        sender,
+        holder,
+        call,
+        hides_authorization,
         path: route.record.event_path(&path),
         is_server: route.is_server,
     })
@@ -133,7 +137,7 @@ impl Resolved {
     ) -> Result<Response<Body>, Failure> {
         let (env, request_id) = (self.call.env.clone(), self.call.request_id.clone());
         let mut event = event(parts, &self.path, body, &env, &request_id)?;
-        if self.has_secret {
+        if self.hides_authorization {
             for member in ["headers", "multiValueHeaders"] {
                 event[member].as_object_mut().map(|all| all.shift_remove("authorization"));
             }
@@ -159,7 +163,7 @@ impl Resolved {
         Stream {
             server: Server::Function,
             lease: Server::Function.lease(state, &self.call, self.holder),
-            has_own_authorization: self.has_secret,
+            hides_authorization: self.hides_authorization,
             prefix: seen.strip_suffix(&self.path).unwrap_or(seen).to_owned(),
             target: with_query(self.path, parts.uri.query().unwrap_or_default()),
             call: self.call,
