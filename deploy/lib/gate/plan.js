@@ -45,7 +45,7 @@ const ROW = /^(\S+)\s+(gate|full)\s+(own|cluster|root|exclusive)\s+([1-9]\d*)(?:
 
 /** @type {(item: string) => string | undefined} */
 function fileOf(item) {
-  const name = item.replace(/^shared-workers:/, '');
+  const name = item.replace(/^(latest-sdks|shared-workers):/, '');
   if (name.includes(':') || !name.includes('/')) return undefined;
   return /^(client|deploy|node)\//.test(name) ? name : `node/tests/${name}`;
 }

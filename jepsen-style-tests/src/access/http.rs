@@ -107,6 +107,9 @@ impl Http {
             if response.headers().get("x-yunbase-kind").is_some_and(|kind| kind == SESSION_ENDED) {
                 return Err(Failed::Refused(SESSION_ENDED.to_owned()));
             }
+            if response.status() == http::StatusCode::NO_CONTENT {
+                return Ok((true, Value::Null));
+            }
             let body = response.into_body().collect().await.map_err(lost)?;
             let body: Value = serde_json::from_slice(&body.to_bytes()).map_err(lost)?;
             Ok((is_fine, body))

@@ -1,7 +1,7 @@
 'use strict';
 // Whoever calls functions: every official package, from a server and signed in as a user.
 
-const { newName, options, packages, pause, sdk } = require('./harness');
+const { isLatest, newName, options, packages, pause, sdk } = require('./harness');
 const { js1, js2, js3 } = require('../clients/js/apps');
 const { auth: rest, newName: newUserName, wechat, PASSWORD } = require('../clients/js-sdk-3/harness');
 
@@ -20,7 +20,7 @@ const miniProgram = (module) => async (name, data) => {
 
 /** Packages on a server, which call as an administrator: `(name, data) -> result`. */
 const servers = {
-  '@cloudbase/node-sdk 3': async (name, data) => (await sdk.init(options()).callFunction(asked(name, data))).result,
+  [`@cloudbase/node-sdk ${isLatest ? 4 : 3}`]: async (name, data) => (await sdk.init(options()).callFunction(asked(name, data))).result,
   '@cloudbase/node-sdk 2': async (name, data) => (await packages('node-sdk-2').init(options()).callFunction(asked(name, data))).result,
   'wx-server-sdk 4': miniProgram('wx-server-sdk'),
   'wx-server-sdk 3': miniProgram('wx-server-sdk-3'),

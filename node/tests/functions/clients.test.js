@@ -4,7 +4,7 @@
 const test = require('node:test');
 const assert = require('node:assert/strict');
 const { inspect } = require('node:util');
-const { call, deploy, deployWithoutPackages, dev, failure, newFunction, newName, packages, sdk, options, together } = require('./harness');
+const { call, deploy, deployWithoutPackages, dev, failure, isLatest, newFunction, newName, packages, sdk, options, together } = require('./harness');
 const { newUser, newWechatUser, pages, servers } = require('./callers');
 
 const [echo, who, many] = [newFunction(), newFunction(), newFunction()];
@@ -29,8 +29,11 @@ const VALUES = { text: '你好 "\\\u2028', n: -1.5, big: 2 ** 40, list: [null, t
 
 for (const [name, callFunction] of Object.entries(servers)) {
   test(`${name}: FN01 FN02: values go there and back, and failures say what the function said`, async () => {
-    assert.deepEqual(await callFunction(echo, VALUES), VALUES);
-    assert.deepEqual(await callFunction(echo), {});
+    // node-sdk 4 adds this member to every body that it signs.
+    const added = name === '@cloudbase/node-sdk 4' ? { envName: dev.env } : {};
+    assert.deepEqual(await callFunction(echo, VALUES), { ...VALUES, ...added });
+    assert.deepEqual(await callFunction(echo), added);
+    assert.equal((await callFunction(echo, { env: 'of the app' })).env, 'of the app');
     assert.deepEqual(await callFunction('total', { prices: [1, 2.5] }), { total: 3.5 });
     assert.match(said(await failure(callFunction('refund', { orderId: 'A7' }))), /order A7 cannot be refunded/);
     assert.match(said(await failure(callFunction('total', { prices: 1 }))), /prices must be an array/);
@@ -58,7 +61,7 @@ for (const [name, signedIn] of Object.entries(pages)) {
 
 test('FN02: each package has its code for a failure', async () => {
   const thrown = await failure(sdk.init(options()).callFunction({ name: 'refund', data: { orderId: 1 } }));
-  assert.equal(thrown.code, 'FUNCTIONS_EXECUTE_FAIL');
+  assert.equal(thrown.code, isLatest ? 'FUNCTION_INVOCATION_FAILED' : 'FUNCTIONS_EXECUTE_FAIL');
   assert.ok(thrown.requestId);
   const cloud = packages('wx-server-sdk-3');
   cloud.init(options());

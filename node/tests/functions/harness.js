@@ -15,10 +15,10 @@ process.env.YUNBASE_NPM_DIR = installed;
 const cluster = require('../clients/js/cluster');
 const { dev } = cluster;
 
-/** Name of the installed copy of a package whose major is not the newest. */
-const OLDER = { 'wx-server-sdk 2': 'wx-server-sdk-2', 'wx-server-sdk 3': 'wx-server-sdk-3', '@cloudbase/node-sdk 2': 'node-sdk-2' };
+/** Name of the installed copy of a major that is installed under an alias. */
+const ALIASES = { 'wx-server-sdk 2': 'wx-server-sdk-2', 'wx-server-sdk 3': 'wx-server-sdk-3', '@cloudbase/node-sdk 2': 'node-sdk-2', '@cloudbase/node-sdk 4': 'node-sdk-4' };
 /** Files that `require` never comes to, and a package of thousands that one names and none loads: without them a test deploys sooner. */
-const NEVER_RUN = /\.(md|map|d\.ts|d\.mts)$|\/esm$|\/core-js-pure$/;
+const NEVER_RUN = /\.(md|map|d\.ts|d\.mts)$|\/esm$|\/core-js-pure$|\/js-sdk\/(?!dist$|package\.json$)[^/]+$|\/js-sdk\/dist\/index\.(?!node\.cjs\.js$)/;
 
 /** Folders of the installed tree, below `node_modules`, that `name` and what it needs are in. */
 function needed(name) {
@@ -47,7 +47,7 @@ function install(folder) {
   const { dependencies = {} } = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {};
   for (const [name, range] of Object.entries(dependencies)) {
     const major = range.match(/\d+/)[0];
-    const copy = OLDER[`${name} ${major}`] || name;
+    const copy = ALIASES[`${name} ${major}`] || name;
     for (const from of needed(copy)) {
       const to = from === `node_modules/${copy}` || from.startsWith(`node_modules/${copy}/`)
         ? `node_modules/${name}${from.slice(`node_modules/${copy}`.length)}` : from;
@@ -118,14 +118,16 @@ const deployProject = (...names) => deployOnly(project(names, install), names);
  */
 const deployWithoutPackages = (...names) => deployOnly(project(names, (own) => rmSync(path.join(own, 'package.json'), { force: true })), names);
 
-/** A folder with functions without packages: `{name: source}`, or `{name: {source, ...what config.json says}}`. */
+/** A folder with functions: `{name: source}`, or `{name: {source, ...what config.json says}}`. `dependencies` adds packages. */
 function folderOf(functions) {
   const folder = temporary();
   for (const [name, given] of Object.entries(functions)) {
-    const { source, ...config } = typeof given === 'string' ? { source: given } : given;
+    const { source, dependencies, ...config } = typeof given === 'string' ? { source: given } : given;
     mkdirSync(path.join(folder, name));
     writeFileSync(path.join(folder, name, 'index.js'), source);
     writeFileSync(path.join(folder, name, 'config.json'), JSON.stringify(config));
+    if (dependencies) writeFileSync(path.join(folder, name, 'package.json'), JSON.stringify({ dependencies }));
+    install(path.join(folder, name));
   }
   return folder;
 }

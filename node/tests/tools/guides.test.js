@@ -3,11 +3,10 @@
 
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
-const { createRequire } = require('node:module');
 const os = require('node:os');
 const path = require('node:path');
 const { after, before, test } = require('node:test');
-const { inspect } = require('node:util');
+const { latest } = require('../clients/js/latest');
 const { createPhone } = require('../clients/mini-program/client-phone');
 const { createWx } = require('../clients/mini-program/wx');
 const { KEY, PIECES, startProvider } = require('../functions/web/provider');
@@ -19,7 +18,6 @@ const { Reader, evaluate, fill } = require('./guides-harness');
 
 // Otherwise js-sdk queries the vendor's metadata service.
 process.env.TENCENTCLOUD = 'true';
-const packages = createRequire(path.resolve(process.env.YUNBASE_JS3_DIR || path.join(__dirname, '../clients/js-sdk-3'), 'package.json'));
 
 const DENIED = { errCode: -502003 };
 const SDK = "const cloud = require('wx-server-sdk');\ncloud.init();\n";
@@ -216,9 +214,9 @@ guide('web-sign-in', 'a visitor reads public goods and writes nothing', async (r
   const [command, script] = blocks('publishable-keys');
   const [key] = /pk_[\w.-]+/.exec(await reader.shell(fill(command, { prod: reader.env })));
   const local = fill(script, { prod: reader.env, 'pk_...': key, "'db.example.com', 'https'": `'${new URL(reader.node.url).host}', 'http'` });
-  const sdk = packages('@cloudbase/js-sdk');
+  const sdk = latest('@cloudbase/js-sdk');
   const goods = (await evaluate(local, { cloudbase: sdk.default ?? sdk }, 'app')).database().collection('goods');
-  await assert.rejects(goods.add({ _id: 'cup' }), (error) => inspect(error).includes('DATABASE_PERMISSION_DENIED'));
+  await assert.rejects(goods.add({ _id: 'cup' }), { code: 'DATABASE_PERMISSION_DENIED' });
   assert.deepEqual(await ids(goods), ['tea']);
 });
 

@@ -106,6 +106,9 @@ impl Transfers {
         let answered = async {
             let response = self.http.request(request).await;
             let response = response.map_err(|error| unexpected(error.to_string()))?;
+            if response.status() == http::StatusCode::NO_CONTENT {
+                return Ok(Answer::Fine(Value::Null));
+            }
             let is_fine = response.status().is_success();
             let body = Limited::new(response.into_body(), ANSWER_BYTES_MAX);
             let body = body.collect().await;
@@ -178,10 +181,10 @@ mod tests {
         *commits += 1;
         let pending = std::mem::take(&mut *own.pending.lock().unwrap());
         if *commits % 2 == 1 {
-            return (StatusCode::CONFLICT, Json(json!({ "code": "DATABASE_TRANSACTION_CONFLICT" })));
+            return (StatusCode::CONFLICT, Json(json!({ "code": "DATABASE_TRANSACTION_CONFLICT" }))).into_response();
         }
         own.money.lock().unwrap().extend(pending);
-        (StatusCode::OK, Json(json!({})))
+        StatusCode::NO_CONTENT.into_response()
     }
 
     #[tokio::test]

@@ -221,8 +221,11 @@ async fn rest(app: &Router, method: &str, uri: &str, key: &str, body: Vec<u8>, w
     let response = app.clone().oneshot(request).await.unwrap();
     let status = response.status();
     let bytes = response.into_body().collect().await.unwrap().to_bytes();
+    if status == StatusCode::NO_CONTENT {
+        return status.as_u16();
+    }
     let answer: Value = serde_json::from_slice(&bytes).unwrap_or_else(|error| panic!("{what}: {error}"));
-    if status != StatusCode::OK {
+    if !status.is_success() {
         assert!(status.as_u16() < 500 || status == StatusCode::NOT_IMPLEMENTED, "{what}: {answer}");
         assert_eq!(answer["requestId"], "s", "{what}: {answer}");
         assert!(answer["code"].is_string() && answer["message"].is_string(), "{what}: {answer}");
@@ -263,7 +266,7 @@ async fn mutated_calls_of_the_rest_are_answered() {
     let keys = ["Bearer AKIDLIMITED.SKLIMITED", &user];
     for (method, path, body) in CALLS {
         let status = rest(&app, method, &format!("{PREFIX}{path}"), keys[0], body.as_bytes().to_vec(), path).await;
-        assert_matches!(status, 200 | 404 | 501, "{method} {path}: {status}");
+        assert_matches!(status, 200 | 201 | 204 | 404 | 501, "{method} {path}: {status}");
     }
     for seed in 0..6000 {
         let mut random = StdRng::seed_from_u64(seed);

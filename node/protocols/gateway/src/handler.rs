@@ -156,7 +156,7 @@ impl Gateway {
         let respond = |outcome: Result<Answer, Failure>| match protocol {
             Protocol::Admin | Protocol::Web => envelope::respond(&outcome, &head.request_id, &head.parts.headers),
             Protocol::Rest => match outcome {
-                Ok(answer) => rest::respond(Ok(answer), &head.request_id),
+                Ok(answer) => rest::respond_to_success(&head.parts, answer, &head.request_id),
                 Err(failure) if trace.is_outside_transaction => {
                     rest::respond_outside_transaction(&head.parts, failure, &head.request_id)
                 }

@@ -1,7 +1,7 @@
 //! `/v1/database/…`: handles one REST request from an app.
 //!
-//! Serves `@cloudbase/js-sdk` 3 in browsers, Node.js and, with its adapter, Mini Programs. The path, query and body are
-//! merged into the parameters of an action, so this endpoint differs from the others only in format. Unknown parameters
+//! Serves `@cloudbase/js-sdk` 3 in browsers, Node.js and Mini Programs, and `@cloudbase/node-sdk` 4, which wraps it. The path, query
+//! and body are merged into the parameters of an action, so this endpoint differs from the others only in format. Unknown parameters
 //! are ignored, because the clients send some of their own.
 
 mod commands;
@@ -19,7 +19,7 @@ use bson::Bson;
 
 pub(super) use failed_commit::respond_to_failure;
 pub(super) use ignored_refusal::respond_outside_transaction;
-pub(super) use respond::respond;
+pub(super) use respond::{respond, respond_to_success};
 
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::ejson::write_json_string;

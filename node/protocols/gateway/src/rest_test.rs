@@ -387,3 +387,17 @@ async fn commands_that_are_not_understood_change_nothing() {
     }
     assert!(node.calls.lock().is_empty());
 }
+
+#[tokio::test]
+async fn a_transaction_begins_with_201_and_ends_with_an_empty_204() {
+    let app = router(node().state(Limits::default()));
+    let (status, _, began) = opened(app.clone().oneshot(request("POST", "/transactions", "")).await.unwrap()).await;
+    assert_eq!(status, StatusCode::CREATED);
+    assert!(began["transactionId"].is_string(), "{began}");
+    for path in ["/transactions/t/commit", "/transactions/t/rollback"] {
+        let (parts, body) = app.clone().oneshot(request("POST", path, "")).await.unwrap().into_parts();
+        assert_eq!(parts.status, StatusCode::NO_CONTENT, "{path}");
+        assert_eq!(parts.headers.get("content-type"), None, "{path}");
+        assert_eq!(body.collect().await.unwrap().to_bytes(), "", "{path}");
+    }
+}

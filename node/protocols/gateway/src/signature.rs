@@ -3,6 +3,7 @@
 //! An unknown key and a wrong signature produce the same response after the same amount of work. Comparisons take
 //! constant time, and no secret appears in a message or a log line.
 
+mod gateway_host;
 mod hmac_sha1;
 mod tc3;
 
@@ -102,7 +103,9 @@ pub(crate) fn authenticate_form(
                 }
                 claim.check_members(request, binary)?;
                 session_token = session_token.or(claim.session_token.map(Cow::Borrowed));
-                let verify = |secret: &str| claim.verify(request, binary, secret);
+                let verify = |key: &SecretKey| {
+                    claim.verify(request, binary, &key.secret, || gateway_host::candidates(request, key, keys))
+                };
                 prove(keys, claim.key_id, verify)?
             }
             _ => {
@@ -113,7 +116,7 @@ pub(crate) fn authenticate_form(
         let claim = hmac_sha1::Claim::parse(&authorization)?;
         window.check(claim.valid_from, claim.valid_until)?;
         claim.check_members(request)?;
-        prove(keys, claim.key_id, |secret| claim.verify(request, secret))?
+        prove(keys, claim.key_id, |key| claim.verify(request, &key.secret))?
     } else {
         return Err(refusal("the request has no credentials; configure the client with a secretId and a secretKey"));
     };
@@ -150,19 +153,19 @@ fn admit(key: SecretKey, session_token: &str, now_unix_ms: i64) -> Result<Proven
 fn prove(
     keys: &dyn KeyDirectory,
     id: &str,
-    verify: impl FnOnce(&str) -> Result<bool, Failure>,
+    verify: impl FnOnce(&SecretKey) -> Result<bool, Failure>,
 ) -> Result<SecretKey, Failure> {
     let found = keys.find(id);
     let known = found.is_some();
     let key = found.unwrap_or_else(nobody);
-    let genuine = verify(&key.secret)?;
+    let genuine = verify(&key)?;
     if genuine & known { Ok(key) } else { Err(mismatch()) }
 }
 
 /// `<id>.<secret>`: the key pair itself as an API key.
 pub(crate) fn prove_api_key(token: &str, keys: &dyn KeyDirectory) -> Result<SecretKey, Failure> {
     let (id, secret) = token.split_once('.').unwrap_or((token, ""));
-    prove(keys, id, |known| Ok(same(&Sha256::digest(secret), &Sha256::digest(known)))).map_err(|_| {
+    prove(keys, id, |known| Ok(same(&Sha256::digest(secret), &Sha256::digest(&known.secret)))).map_err(|_| {
         refusal("the bearer token is not valid; send an access token, or an API key as `secretId.secretKey`")
     })
 }

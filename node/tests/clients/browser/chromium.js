@@ -15,7 +15,7 @@ const { chromium } = packages('playwright-core');
 
 /** The package of that major as an app's bundler would build it for browsers; it becomes `globalThis.cloudbase`. */
 async function bundle(major) {
-  const tree = process.env[`YUNBASE_JS_SDK_${major}_DIR`] || path.join(__dirname, `../js/js-sdk-${major}`);
+  const tree = process.env[`YUNBASE_JS_SDK_${major}_DIR`.toUpperCase()] || path.join(__dirname, `../js/js-sdk-${major}`);
   const { outputFiles } = await esbuild.build({
     stdin: { contents: "import cloudbase from '@cloudbase/js-sdk'; globalThis.cloudbase = cloudbase;", resolveDir: path.resolve(tree) },
     bundle: true, write: false, format: 'iife', platform: 'browser', logLevel: 'silent', define: { global: 'globalThis' },

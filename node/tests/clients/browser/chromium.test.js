@@ -6,10 +6,11 @@
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
-const { PASSWORD, cli, dev, newName, nextHost, ownNode, packagesOf } = require('../js-sdk-3/harness');
+const { PASSWORD, cli, dev, isLatest, newName, nextHost, ownNode, serverSdk } = require('../js-sdk-3/harness');
+const { OUTCOME, provokeConflicts } = require('../js/conflicts');
 const { open } = require('./chromium');
 
-const server = packagesOf('YUNBASE_JS3_DIR', `${__dirname}/../js-sdk-3`)('@cloudbase/node-sdk');
+const server = serverSdk();
 const administrator = () => server.init({ env: dev.env, secretId: dev.secretId, secretKey: dev.secretKey, serviceUrl: `http://${nextHost()}/admin` });
 
 /** A collection under a mode of access rules. */
@@ -20,8 +21,10 @@ async function collection(mode, ...rule) {
   return name;
 }
 
+const MAJORS = isLatest ? [3] : [3, 2];
+
 let chromium;
-test.before(async () => { chromium = await open([2, 3]); });
+test.before(async () => { chromium = await open(MAJORS); });
 test.after(() => chromium.close());
 
 /** Makes `app` and `auth` on the page, as the documentation of each major says, and gives the page its `step`. */
@@ -306,8 +309,15 @@ const buckets = {
   },
 };
 
-for (const major of [3, 2]) {
-  for (const [name, scenario] of Object.entries({ ...login, ...data, ...aggregation, ...realtime, ...files, ...(major === 3 ? buckets : {}) })) {
+const transactions = {
+  'TX01 TX02 EV05: conflicts are retried, and a duplicate _id has its code': async (page) => {
+    await signUp(page);
+    assert.deepEqual(await page.step(`(${provokeConflicts})(db, '${await collection()}')`), OUTCOME);
+  },
+};
+
+for (const major of MAJORS) {
+  for (const [name, scenario] of Object.entries({ ...login, ...data, ...aggregation, ...realtime, ...files, ...(major === 3 ? { ...buckets, ...transactions } : {}) })) {
     test(`js-sdk ${major} in Chromium: ${name}`, async () => {
       const page = await app(major);
       await scenario(page);

@@ -4,10 +4,10 @@
 const test = require('node:test');
 const assert = require('node:assert/strict');
 const crypto = require('node:crypto');
-const { PASSWORD, auth: rest, cli, dev, newName, nextHost, ownNode, packagesOf } = require('./harness');
+const { PASSWORD, auth: rest, cli, dev, newName, nextHost, ownNode, packagesOf, serverSdk } = require('./harness');
 const { add, administrator, data, find, newCollection, newUser, remove, update, web } = require('./http');
 
-const server = packagesOf('YUNBASE_JS3_DIR', __dirname)('@cloudbase/node-sdk');
+const server = serverSdk();
 
 const DENIED = ['DATABASE_PERMISSION_DENIED', 'ACTION_FORBIDDEN', 'PERMISSION_DENIED'];
 const UNPROVEN = ['MISSING_CREDENTIALS', 'INVALID_CREDENTIALS', 'INVALID_ACCESS_TOKEN', 'ACCESS_TOKEN_EXPIRED', 'CHECK_LOGIN_FAILED', 'SIGN_PARAM_INVALID', 'PERMISSION_DENIED', 'INVALID_ENV'];

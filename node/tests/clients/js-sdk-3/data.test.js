@@ -3,7 +3,7 @@
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
-const { PASSWORD, auth: rest, cli, dev, newName, nextHost, packagesOf } = require('./harness');
+const { PASSWORD, auth: rest, cli, dev, newName, nextHost, packagesOf, serverSdk } = require('./harness');
 const { add, administrator, data, find, newCollection, newUser, remove, update } = require('./http');
 
 const packages = packagesOf('YUNBASE_JS3_DIR', __dirname);
@@ -58,7 +58,7 @@ test('RU01: each mode lets through what it says', async () => {
 test('RU04: administrators are not bound, by signature or API key', async () => {
   const name = await newCollection('adminonly');
   const ann = await newUser();
-  const server = packages('@cloudbase/node-sdk').init({ env: dev.env, secretId: dev.secretId, secretKey: dev.secretKey, serviceUrl: `http://${nextHost()}/admin` });
+  const server = serverSdk().init({ env: dev.env, secretId: dev.secretId, secretKey: dev.secretKey, serviceUrl: `http://${nextHost()}/admin` });
   await server.database().collection(name).add({ _id: 'a', _openid: ann.uid, n: 1 });
   assert.equal((await find({ token: administrator }, name)).body.list.length, 1);
   assert.equal((await update({ token: administrator }, name, { n: 1 }, { _openid: 'another' })).body.updated, 1);

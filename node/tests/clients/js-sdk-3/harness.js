@@ -8,6 +8,7 @@ const http = require('node:http');
 const os = require('node:os');
 const path = require('node:path');
 const { OPEN_COMMANDS } = require('../../lib/open');
+const { isLatest } = require('../js/latest');
 
 // Else the packages ask the cloud vendor's metadata service first, and wait for its name to resolve.
 process.env.TENCENTCLOUD = 'true';
@@ -18,6 +19,9 @@ const dev = JSON.parse(readFileSync(devFile, 'utf8'));
 
 /** The packages installed for the test in `folder`. */
 const packagesOf = (variable, folder) => createRequire(path.resolve(process.env[variable] || folder, 'package.json'));
+
+/** node-sdk 3. Version 4 is js-sdk itself, and would act as the user who has signed in within this process. */
+const serverSdk = () => packagesOf('YUNBASE_NPM_DIR', `${__dirname}/../js`)('@cloudbase/node-sdk');
 
 let turn = 0;
 /** The next node in turn, as `host:port`. */
@@ -115,4 +119,4 @@ function browser() {
   globalThis.WebSocket ??= class {};
 }
 
-module.exports = { PASSWORD, auth, browser, cli, dev, newName, nextHost, ownNode, packagesOf, wechat };
+module.exports = { PASSWORD, auth, browser, cli, dev, isLatest, newName, nextHost, ownNode, packagesOf, serverSdk, wechat };

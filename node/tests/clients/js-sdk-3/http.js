@@ -12,7 +12,7 @@ async function data(method, route, { token, body } = {}) {
     headers: token ? { authorization: `Bearer ${token}` } : {},
     body: body === undefined ? undefined : JSON.stringify(body),
   });
-  return { status: response.status, body: await response.json() };
+  return { status: response.status, body: response.status === 204 ? undefined : await response.json() };
 }
 
 const administrator = `${dev.secretId}.${dev.secretKey}`;

@@ -1,11 +1,11 @@
 'use strict';
 const test = require('node:test');
 const assert = require('node:assert/strict');
-const { PASSWORD, auth: rest, cli, dev, newName, nextHost, packagesOf, wechat } = require('./harness');
+const { PASSWORD, auth: rest, cli, dev, isLatest, newName, nextHost, packagesOf, serverSdk, wechat } = require('./harness');
 
 const packages = packagesOf('YUNBASE_JS3_DIR', __dirname);
 const cloudbase = packages('@cloudbase/js-sdk').default ?? packages('@cloudbase/js-sdk');
-const server = packages('@cloudbase/node-sdk');
+const server = serverSdk();
 const APPID = 'wx00000000000003';
 
 const app = cloudbase.init({ env: dev.env });
@@ -21,6 +21,8 @@ async function signUp(username = newName()) {
   return username;
 }
 
+/** On Node.js, the latest release has replaced `auth.getUserInfo` with the server's method of that name. */
+const userInfo = () => (isLatest ? oauth() : auth).getUserInfo();
 const token = async () => (await auth.getAccessToken()).accessToken;
 const serverSide = () => server.init({ env: dev.env, secretId: dev.secretId, secretKey: dev.secretKey, serviceUrl: `http://${nextHost()}/admin` });
 
@@ -31,7 +33,7 @@ test('AU01 AU08 AU09 AU10: an anonymous user stays the same on its device', asyn
   hop();
   const state = await auth.getLoginState();
   assert.ok(state);
-  const info = await auth.getUserInfo();
+  const info = await userInfo();
   assert.equal(info.name, 'anonymous');
   const uid = info.uid;
   const { claims } = (await auth.getClaims()).data;
@@ -43,13 +45,13 @@ test('AU01 AU08 AU09 AU10: an anonymous user stays the same on its device', asyn
   assert.deepEqual([refused.status, refused.body.error], [401, 'unauthenticated']);
   hop();
   await auth.signInAnonymously();
-  assert.equal((await auth.getUserInfo()).uid, uid);
+  assert.equal((await userInfo()).uid, uid);
   await auth.signOut();
 });
 
 test('AU02 AU03 AU08 AU15: sign-up and sign-in with a name and a password', async () => {
   const username = await signUp();
-  const uid = (await auth.getUserInfo()).uid;
+  const uid = (await userInfo()).uid;
   hop();
   assert.equal(await auth.isUsernameRegistered(username), true);
   assert.equal(await auth.isUsernameRegistered(`${username}x`.slice(0, 24)), false);
@@ -97,12 +99,12 @@ test('AU04: a ticket of the developer\'s own server signs in', async () => {
   hop();
   const first = await auth.signInWithCustomTicket(async () => tickets(key).createTicket(customId, { refresh: 3600000, expire: Date.now() + 86400000 }));
   assert.equal(first.error, null);
-  const uid = (await auth.getUserInfo()).uid;
+  const uid = (await userInfo()).uid;
   await auth.signOut();
   hop();
   const again = await auth.signInWithCustomTicket(async () => tickets(key).createTicket(customId));
   assert.equal(again.error, null);
-  assert.equal((await auth.getUserInfo()).uid, uid);
+  assert.equal((await userInfo()).uid, uid);
   await auth.signOut();
   const mixed = await auth.signInWithCustomTicket(async () => tickets({ ...key, private_key: other.private_key }).createTicket(customId));
   assert.equal(mixed.error.status, 'invalid_argument');
@@ -130,7 +132,7 @@ test('AU06 AU07: WeChat users sign in by openid and unionid, and are linked', as
   assert.deepEqual(asked[0], { appid: APPID, secret: 'app-secret', js_code: `${openid}+u-${openid}`, grant_type: 'authorization_code' });
   hop();
   await auth.signInWithProvider({ provider_token: granted.provider_token });
-  const info = await auth.getUserInfo();
+  const info = await userInfo();
   assert.equal(info.loginType, 'WECHAT');
   const claims = (await auth.getClaims()).data.claims;
   assert.equal(claims.openid, openid);
@@ -139,7 +141,7 @@ test('AU06 AU07: WeChat users sign in by openid and unionid, and are linked', as
   hop();
   const union = await grant(`${openid}-elsewhere+u-${openid}`, 'union_id');
   await auth.signInWithProvider({ provider_token: union.provider_token });
-  assert.equal((await auth.getUserInfo()).uid, info.uid, 'one person');
+  assert.equal((await userInfo()).uid, info.uid, 'one person');
   const providers = await auth.getProviders();
   assert.ok(providers.data.some((one) => one.id === APPID && one.provider_user_id === openid));
   const bad = await grant('bad', 'open_id').catch((error) => error);
@@ -147,13 +149,13 @@ test('AU06 AU07: WeChat users sign in by openid and unionid, and are linked', as
   await auth.signOut();
 
   await signUp();
-  const uid = (await auth.getUserInfo()).uid;
+  const uid = (await userInfo()).uid;
   const own = `o-${newName()}`;
   await auth.bindWithProvider({ provider_token: (await grant(own, 'open_id')).provider_token });
   await auth.signOut();
   hop();
   await auth.signInWithProvider({ provider_token: (await grant(own, 'open_id')).provider_token });
-  assert.equal((await auth.getUserInfo()).uid, uid);
+  assert.equal((await userInfo()).uid, uid);
   // The package cannot send DELETE and PATCH from Node; js-sdk 2 does, in its own tests.
   const unbound = await rest('DELETE', `/v1/user/provider/${APPID}`, { token: await token() });
   assert.equal(unbound.status, 200);
@@ -167,7 +169,7 @@ test('AU10: refresh tokens turn over; one that is used again later ends the sess
   hop();
   const second = await auth.refreshTokenForce();
   assert.notEqual(second.refresh_token, first.refresh_token);
-  assert.equal((await auth.getUserInfo()).uid, first.sub);
+  assert.equal((await userInfo()).uid, first.sub);
   hop();
   const third = await auth.refreshTokenForce();
   const grant = (refresh_token) => rest('POST', '/v1/token', { body: { client_id: dev.env, grant_type: 'refresh_token', refresh_token } });
@@ -188,10 +190,10 @@ test('AU12 AU13 AU16: users change their profile and password and leave', async 
   hop();
   await auth.updateUserBasicInfo({ nickname: 'Somebody', gender: 'FEMALE', avatar_url: 'https://example.com/a.png' });
   hop();
-  const info = await auth.getUserInfo();
+  const info = await userInfo();
   assert.deepEqual([info.name, info.gender, info.picture], ['Somebody', 'FEMALE', 'https://example.com/a.png']);
   await rest('PATCH', '/v1/user/profile', { token: await token(), body: { locale: 'zh-CN' } });
-  assert.equal((await auth.getUserInfo()).locale, 'zh-CN');
+  assert.equal((await userInfo()).locale, 'zh-CN');
   const elsewhere = (await rest('POST', '/v1/signin', { body: { username, password: PASSWORD } })).body;
   await assert.rejects(() => auth.sudo({ password: 'wrong-horse-1' }), (error) => error.error === 'invalid_password');
   const { sudo_token } = await auth.sudo({ password: PASSWORD });
@@ -201,7 +203,7 @@ test('AU12 AU13 AU16: users change their profile and password and leave', async 
   });
   assert.equal(changed.status, 200);
   assert.equal((await rest('GET', '/v1/user/me', { token: elsewhere.access_token })).status, 401, 'other sessions end');
-  assert.equal((await auth.getUserInfo()).username, username, 'this one goes on');
+  assert.equal((await userInfo()).username, username, 'this one goes on');
   await rest('POST', '/v1/user/basic/edit', { token: await token(), body: { password: 'another-horse-2', new_password: 'third-horse-3' } });
   const again = await auth.sudo({ password: 'third-horse-3' });
   const last = await token();
@@ -266,7 +268,7 @@ test('a withdrawn signing key is withdrawn on every node, and clients go on', as
     assert.equal(me.status, 401);
   }
   await auth.refreshTokenForce();
-  assert.ok((await auth.getUserInfo()).uid);
+  assert.ok((await userInfo()).uid);
   await auth.signOut();
 });
 

@@ -3,7 +3,7 @@
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
-const { PASSWORD, cli, dev, nextHost, packagesOf } = require('./harness');
+const { PASSWORD, cli, dev, isLatest, nextHost, packagesOf } = require('./harness');
 const { administrator, data, newCollection, newUser } = require('./http');
 
 const packages = packagesOf('YUNBASE_JS3_DIR', __dirname);
@@ -36,7 +36,7 @@ test('TX01 TX02 TX04 TX05: js-sdk 3 runs transactions on what is the signed-in u
   assert.deepEqual(left[0].n, { $numberInt: '5' });
   const dropped = await db().startTransaction();
   await dropped.collection(name).doc('a').update({ n: 9 });
-  await dropped.rollback().catch(() => {});
+  await dropped.rollback();
   assert.deepEqual(await all(name), left);
   await auth.signOut();
 });
@@ -44,6 +44,7 @@ test('TX01 TX02 TX04 TX05: js-sdk 3 runs transactions on what is the signed-in u
 /** The error code of a request that js-sdk 3 on Node.js has thrown. */
 async function codeOfFailed(request) {
   const error = await request.then(() => assert.fail('the request appeared to succeed'), (thrown) => thrown);
+  if (isLatest) return error.code;
   assert.equal(error.message, 'fetch failed');
   return /^http:\/\/\[(\w+)\] \S/.exec(error.cause.input)[1];
 }
@@ -57,7 +58,7 @@ test('TX02: js-sdk 3 on Node.js throws when a commit fails', async () => {
   const conflicting = db().runTransaction(async (transaction) => {
     await transaction.collection(name).doc('a').update({ n: 5 });
     assert.equal((await update(ann.token, name, 'a', { n: 2 })).body.updated, 1);
-  });
+  }, 0);
   assert.equal(await codeOfFailed(conflicting), 'DATABASE_TRANSACTION_CONFLICT');
 
   const ended = await db().startTransaction();
@@ -88,7 +89,7 @@ test('js-sdk 3 on Node.js throws a refused write', async () => {
   ]) {
     assert.equal(await codeOfFailed(call()), code);
   }
-  assert.equal((await other.get()).code, denied);
+  assert.equal(isLatest ? await codeOfFailed(other.get()) : (await other.get()).code, denied);
   const transaction = await db().startTransaction();
   await assert.rejects(transaction.collection(closed).doc('a').update({ n: 1 }), { code: denied });
   await transaction.rollback();
@@ -97,7 +98,7 @@ test('js-sdk 3 on Node.js throws a refused write', async () => {
 
 test('TX02: a failed commit of js-sdk 3 fails in the transport of a Mini Program, and keeps its status in a browser', async () => {
   const ended = await begin(administrator);
-  assert.equal((await commit(administrator, ended)).status, 200);
+  assert.equal((await commit(administrator, ended)).status, 204);
   const send = (referer, redirect) => fetch(`http://${nextHost()}/v1/database/instances/(default)/databases/(default)/transactions/${ended}/commit`, {
     method: 'POST',
     redirect,
@@ -129,7 +130,7 @@ test('RU01 TX04: inside of a transaction the rules hold for each read and write'
   assert.equal((await update(bob.token, open, 'b', { n: 9 }, id)).body.updated, 1);
   // It is nobody else's.
   for (const token of [ann.token, administrator]) assert.equal(await code(commit(token, id)), 'DATABASE_TRANSACTION_NOT_EXIST');
-  assert.equal((await commit(bob.token, id)).status, 200);
+  assert.equal((await commit(bob.token, id)).status, 204);
   assert.deepEqual((await all(open)).map((one) => [one._id, one.n]), [['a', { $numberInt: '1' }], ['b', { $numberInt: '9' }]]);
 });
 

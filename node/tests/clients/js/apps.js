@@ -50,7 +50,7 @@ class Request {
   // As in a browser: a failing status rejects with the body.
   async fetch({ url, method, headers, body }) {
     const response = await fetch(url, { method, headers, body });
-    const data = await response.json();
+    const data = response.status === 204 ? '' : await response.json();
     if (!response.ok) throw data;
     return { statusCode: response.status, header: response.headers, data };
   }

@@ -7,6 +7,7 @@ const { execFileSync } = require('node:child_process');
 const { createRequire } = require('node:module');
 const { readFileSync } = require('node:fs');
 const path = require('node:path');
+const { isLatest, latest } = require('./latest');
 
 // Else the newer packages ask the cloud vendor's metadata service before each request, and wait for its name to resolve.
 process.env.TENCENTCLOUD = 'true';
@@ -25,7 +26,14 @@ function options(extra) {
   return { env: dev.env, secretId: dev.secretId, secretKey: dev.secretKey, serviceUrl: nextUrl(), ...extra };
 }
 
-const sdk = packages('@cloudbase/node-sdk');
+/** `init` of node-sdk 4, and the call that the manual adds to it. */
+function initLatest(given) {
+  const app = latest('@cloudbase/node-sdk').init(given);
+  app.registerHost(new URL(given.serviceUrl).host, 'http');
+  return app;
+}
+
+const sdk = isLatest ? { init: initLatest } : packages('@cloudbase/node-sdk');
 const nodes = dev.http.map(() => sdk.init(options()).database());
 
 /** The database through the next node in turn. */
@@ -81,4 +89,4 @@ async function eventually(times, check, patienceMs = 10000) {
   }
 }
 
-module.exports = { collection, db, dev, eventually, failure, newName, nextUrl, options, packages, sdk, yunbase, _: nodes[0].command };
+module.exports = { collection, db, dev, eventually, failure, initLatest, isLatest, newName, nextUrl, options, packages, sdk, yunbase, _: nodes[0].command };

@@ -1,9 +1,11 @@
 'use strict';
 const test = require('node:test');
 const assert = require('node:assert/strict');
-const { collection, failure, _ } = require('./cluster');
+const { collection, failure, isLatest, _ } = require('./cluster');
 
 const ids = (result) => result.data.map((one) => one._id);
+
+const DUPLICATE = isLatest ? 'DATABASE_DUPLICATE_WRITE' : 'DATABASE_REQUEST_FAILED';
 
 test('CO01 add: generated id, own id, duplicate', async () => {
   const todo = await collection();
@@ -11,7 +13,7 @@ test('CO01 add: generated id, own id, duplicate', async () => {
   assert.equal((await todo().add({ _id: 'mine', a: 1 })).id, 'mine');
   assert.equal((await todo().add({ _id: 7 })).id, 7);
   const error = await failure(todo().add({ _id: 'mine', a: 2 }));
-  assert.equal(error.code, 'DATABASE_REQUEST_FAILED');
+  assert.equal(error.code, DUPLICATE);
   assert.equal((await todo().doc('mine').get()).data[0].a, 1);
 });
 
@@ -127,7 +129,8 @@ test('CO16 CO17 doc: string and number ids; get gives none or one', async () => 
   const todo = await collection([{ _id: 'a', n: 1 }, { _id: 5, n: 2 }]);
   assert.deepEqual((await todo().doc('a').get()).data, [{ _id: 'a', n: 1 }]);
   assert.deepEqual((await todo().doc(5).get()).data, [{ _id: 5, n: 2 }]);
-  assert.deepEqual((await todo().doc('5').get()).data, []);
+  // node-sdk 4 puts both kinds of id into the path as text.
+  assert.deepEqual((await todo().doc('5').get()).data, isLatest ? [{ _id: 5, n: 2 }] : []);
 });
 
 test('CO18 doc.update: merges, counts, creates nothing', async () => {
@@ -164,7 +167,7 @@ test('CO20 doc.remove: none or one', async () => {
 test('CO21 doc.create: adds with that id', async () => {
   const todo = await collection();
   assert.equal((await todo().doc('a').create({ n: 1 })).id, 'a');
-  assert.equal((await failure(todo().doc('a').create({ n: 2 }))).code, 'DATABASE_REQUEST_FAILED');
+  assert.equal((await failure(todo().doc('a').create({ n: 2 }))).code, DUPLICATE);
   assert.deepEqual((await todo().doc('a').get()).data[0], { _id: 'a', n: 1 });
 });
 

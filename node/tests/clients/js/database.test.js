@@ -1,7 +1,7 @@
 'use strict';
 const test = require('node:test');
 const assert = require('node:assert/strict');
-const { collection, db, dev, failure, newName, options, sdk, yunbase, _ } = require('./cluster');
+const { collection, db, dev, failure, isLatest, newName, options, sdk, yunbase, _ } = require('./cluster');
 
 test('DB01 collections may have unicode and dotted names', async () => {
   for (const suffix of ['_数据', '.part', '-dash']) {
@@ -83,8 +83,8 @@ test('RU06 indexes: single, compound, unique', async () => {
   assert.deepEqual((await todo().where({ m: 1, n: _.gte(2) }).orderBy('n', 'desc').get()).data.map((one) => one._id), ['c', 'b']);
 });
 
-test('DB10 runCommands is not part of this package', () => {
-  assert.equal(typeof db().runCommands, 'undefined');
+test('DB10 runCommands is not part of node-sdk 3', () => {
+  assert.equal(typeof db().runCommands, isLatest ? 'function' : 'undefined');
 });
 
 test('DB11 another database than the environment\'s own is refused', async () => {

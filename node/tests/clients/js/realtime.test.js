@@ -7,10 +7,10 @@ const { credential, js1, js2, js3 } = require('./apps');
 
 const sorted = (docs) => [...docs].sort((a, b) => (String(a._id) < String(b._id) ? -1 : 1));
 const apps = {
-  'node-sdk 3.18.3': async () => sdk.init(options()).database(),
+  'node-sdk': async () => sdk.init(options()).database(),
   'js-sdk 1.8.4': async () => (await js1()).database(),
   'js-sdk 2.25.6': async () => (await js2()).database(),
-  'js-sdk 3.7.0': async () => (await js3()).database(),
+  'js-sdk 3': async () => (await js3()).database(),
 };
 
 for (const [name, database] of Object.entries(apps)) {
@@ -83,7 +83,7 @@ for (const [name, database] of Object.entries(apps)) {
   });
 }
 
-for (const name of ['js-sdk 1.8.4', 'js-sdk 2.25.6', 'js-sdk 3.7.0']) {
+for (const name of ['js-sdk 1.8.4', 'js-sdk 2.25.6', 'js-sdk 3']) {
   test(`${name}: RT04 order and limit`, async () => {
     const todo = await collection([1, 2, 3, 4].map((n) => ({ _id: `d${n}`, n })));
     const own = (await apps[name]()).collection(todo.collectionName);

@@ -1,11 +1,12 @@
 'use strict';
 const test = require('node:test');
 const assert = require('node:assert/strict');
-const { collection, db, dev, failure, newName, options, packages } = require('./cluster');
+const { collection, db, dev, failure, isLatest, newName, options, packages, sdk } = require('./cluster');
+const { OUTCOME, OUTCOME_OF_NODE_SDK_3, provokeConflicts } = require('./conflicts');
 
-const versions = { 'node-sdk 3': '@cloudbase/node-sdk', 'node-sdk 2.10': 'node-sdk-2-10' };
-/** A database of one package, through the next node. */
-const database = (name) => packages(name).init(options()).database();
+const versions = isLatest ? { 'node-sdk 4': '' } : { 'node-sdk 3': '', 'node-sdk 2.10': 'node-sdk-2-10' };
+/** A database of one package, through the next node. Without a name, it is the node-sdk under test. */
+const database = (name) => (name ? packages(name) : sdk).init(options()).database();
 
 for (const [version, name] of Object.entries(versions)) {
   test(`${version}: DB09 TX01 TX03 TX04 TX05: writes are seen inside, and by others after the commit`, async () => {
@@ -20,7 +21,8 @@ for (const [version, name] of Object.entries(versions)) {
     assert.deepEqual((await inside(other).doc(id).get()).data, { _id: id, text: '数据' });
     await inside(other).doc('set').set({ a: 1 });
     assert.equal((await inside(one).doc('gone').remove()).deleted, 1);
-    assert.ok(!(await inside(one).doc('gone').get()).data);
+    if (isLatest) await assert.rejects(inside(one).doc('gone').get(), { code: 'DOCUMENT_NOT_FOUND' });
+    else assert.ok(!(await inside(one).doc('gone').get()).data);
     // Nobody else sees any of it, and nobody waits.
     assert.deepEqual((await one().orderBy('_id', 'asc').get()).data, [{ _id: 'a', n: 1 }, { _id: 'gone' }]);
     assert.equal((await other().count()).total, 0);
@@ -40,8 +42,8 @@ for (const [version, name] of Object.entries(versions)) {
     const lost = await database(name).startTransaction();
     const inside = lost.collection(todo.collectionName);
     assert.equal((await inside.doc('a').get()).data.n, 1);
-    await todo().doc('a').update({ n: 2 });
     await inside.doc('b').set({ n: 1 });
+    await todo().doc('a').update({ n: 2 });
     assert.equal((await failure(lost.commit())).code, 'DATABASE_TRANSACTION_CONFLICT');
     assert.deepEqual((await todo().get()).data, [{ _id: 'a', n: 2 }]);
   });
@@ -60,6 +62,10 @@ for (const [version, name] of Object.entries(versions)) {
     assert.deepEqual((await todo().get()).data, [{ _id: 'a', n: 11 }]);
   });
 }
+
+test('TX02 EV02: conflicts at a step and at the commit are retried, and a duplicate _id has its code', async () => {
+  assert.deepEqual(await provokeConflicts(db(), (await collection()).collectionName), isLatest ? OUTCOME : OUTCOME_OF_NODE_SDK_3);
+});
 
 test('tcb-admin-node: TX01 TX03 TX04 TX05: the older actions of a transaction', async () => {
   const todo = await collection([{ _id: 'a', n: 1 }]);
@@ -83,7 +89,7 @@ test('TX06: queries inside of a transaction see its own writes', async () => {
   await inside.doc('a').update({ n: 9 });
   await inside.doc('c').remove();
   assert.deepEqual(await ids(inside.where({ n: db().command.gt(1) }).orderBy('n', 'desc')), ['a', 'b']);
-  const changed = await inside.where({ n: 2 }).updateAndReturn({ n: 20 });
+  const changed = await inside.where(isLatest ? { _id: 'b' } : { n: 2 }).updateAndReturn({ n: 20 });
   assert.deepEqual(changed, { ...changed, updated: 1, doc: { _id: 'b', n: 20 } });
   await transaction.commit();
   assert.deepEqual((await todo().orderBy('_id', 'asc').get()).data, [{ _id: 'a', n: 9 }, { _id: 'b', n: 20 }]);
@@ -95,10 +101,11 @@ test('TX07: what the packages send without the transaction is outside of it', as
   const inside = transaction.collection(todo.collectionName);
   await inside.doc('b').set({ n: 2 });
   assert.equal((await inside.where({ n: db().command.gt(0) }).count()).total, 1);
-  assert.equal((await inside.where({ n: 2 }).update({ n: 3 })).updated, 0);
+  // node-sdk 4 sends this one with the transaction.
+  assert.equal((await inside.where({ n: 2 }).update({ n: 3 })).updated, isLatest ? 1 : 0);
   assert.deepEqual((await inside.aggregate().group({ _id: null, n: db().command.aggregate.sum(1) }).end()).data, [{ _id: null, n: 1 }]);
   await transaction.commit();
-  assert.deepEqual((await todo().orderBy('_id', 'asc').get()).data, [{ _id: 'a', n: 1 }, { _id: 'b', n: 2 }]);
+  assert.deepEqual((await todo().orderBy('_id', 'asc').get()).data, [{ _id: 'a', n: 1 }, { _id: 'b', n: isLatest ? 3 : 2 }]);
 });
 
 test('TX08: a bank of accounts keeps its total under concurrent transactions', async () => {

@@ -54,6 +54,9 @@ impl Http {
             .unwrap();
         let answered = async {
             let response = self.client.request(request).await.ok()?;
+            if response.status() == http::StatusCode::NO_CONTENT {
+                return Some((true, Value::Null));
+            }
             let is_fine = response.status().is_success();
             let body = response.into_body().collect().await.ok()?.to_bytes();
             let body: Value = serde_json::from_slice(&body).ok()?;

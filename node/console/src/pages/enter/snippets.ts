@@ -1,4 +1,5 @@
 // The first lines of an app, with the names of this cluster in them.
+import { keyCode } from '../access/keys/keyTexts';
 import { SAMPLE_COLLECTION } from './sample';
 
 export const PLATFORMS = ['miniProgram', 'web', 'node'] as const;
@@ -12,29 +13,20 @@ export interface Snippet {
 const FIND = `const { data } = await app.database().collection('${SAMPLE_COLLECTION}').limit(10).get();`;
 
 /** For the official SDKs. `call` are the lines that do something with `app`. */
-export function snippets(env: string, { host, protocol }: URL, call = FIND): Record<'web' | 'node', Snippet> {
-  const scheme = protocol.slice(0, -1);
+export function snippets(env: string, url: URL, call = FIND): Record<'web' | 'node', Snippet> {
   return {
     web: {
-      install: 'npm install @cloudbase/js-sdk',
+      install: 'npm install @cloudbase/js-sdk@3.11.4',
       code: `import cloudbase from '@cloudbase/js-sdk';
 
 const app = cloudbase.init({ env: '${env}' });
-app.registerHost('${host}', '${scheme}');
+app.registerHost('${url.host}', '${url.protocol.slice(0, -1)}');
 await app.auth().signInAnonymously();
 ${call}`,
     },
     node: {
-      install: `npm install @cloudbase/node-sdk\nyunbase key create --env ${env}`,
-      code: `const tcb = require('@cloudbase/node-sdk');
-
-const app = tcb.init({
-  env: '${env}',
-  secretId: process.env.YUNBASE_SECRET_ID,
-  secretKey: process.env.YUNBASE_SECRET_KEY,
-  serviceUrl: '${scheme}://${host}/admin',
-});
-${call}`,
+      install: `npm install @cloudbase/node-sdk@4.2.3\nyunbase key create --env ${env}`,
+      code: `${keyCode(env, false, url)}\n${call}`,
     },
   };
 }

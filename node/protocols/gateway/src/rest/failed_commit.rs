@@ -1,9 +1,9 @@
 //! Reports a failed commit, or a cluster that is unavailable or overloaded, to the clients that ignore such a response.
 //!
-//! js-sdk 3 looks for an error code beside the response body, not in it, and only its browser transport throws on an error status. On
-//! Node.js and in Mini Programs, a commit therefore fails only if the transport does. These clients get a redirect to an invalid URL.
-//! It cannot be followed, so it causes no request. It is also a complete HTTP response, so a proxy passes it on. A proxy would
-//! replace a closed connection with a 502, which the SDK ignores too, unless it is set up as in `deploy/install/proxy`.
+//! Before [`FIRST_TO_READ_ERRORS`], js-sdk 3 looks for an error code beside the response body, not in it, and only its browser transport
+//! throws on an error status. On Node.js and in Mini Programs, a commit therefore fails only if the transport does. These clients get a
+//! redirect to an invalid URL. It cannot be followed, so it causes no request. It is also a complete HTTP response, so a proxy passes it on.
+//! A proxy would replace a closed connection with a 502, which the SDK ignores too, unless it is set up as in `deploy/install/proxy`.
 
 use axum::body::Body;
 use axum::http::request::Parts;
@@ -18,6 +18,11 @@ use super::route::{self, Route};
 
 /// Keeps the header within a proxy's buffer of 4 KiB, at up to 12 encoded bytes per character.
 const MESSAGE_CHARS_MAX: usize = 200;
+
+/// The first release of js-sdk that is known to report every error response, and needs the code to retry a conflict.
+/// That is 3.11.4, which calls itself 3.11.3.
+/// Lower this only to a tested release: one that ignores errors would take a failed write for a success.
+const FIRST_TO_READ_ERRORS: [u32; 3] = [3, 11, 3];
 
 /// The transports of js-sdk that ignore an error status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,7 +59,8 @@ pub(super) fn fail_transport(transport: Transport, failure: Failure, request_id:
 pub(super) fn transport_of(parts: &Parts) -> Option<Transport> {
     let starts =
         |name: &str, prefix: &str| head::text(&parts.headers, name).is_some_and(|value| value.starts_with(prefix));
-    if !starts("x-sdk-version", "@cloudbase/js-sdk/") {
+    let version = head::text(&parts.headers, "x-sdk-version")?.strip_prefix("@cloudbase/js-sdk/")?;
+    if reads_errors(version) {
         None
     } else if starts("user-agent", "adapter-node/") {
         Some(Transport::Node)
@@ -63,6 +69,12 @@ pub(super) fn transport_of(parts: &Parts) -> Option<Transport> {
     } else {
         None
     }
+}
+
+/// A version that is not three numbers, such as that of a prerelease, counts as an older one.
+fn reads_errors(version: &str) -> bool {
+    let numbers: Result<Vec<u32>, _> = version.splitn(3, '.').map(str::parse).collect();
+    numbers.is_ok_and(|numbers| numbers.len() == 3 && numbers[..] >= FIRST_TO_READ_ERRORS[..])
 }
 
 fn is_commit(parts: &Parts) -> bool {
@@ -113,6 +125,25 @@ mod tests {
             let response = conflict(step, &headers, "lost");
             assert_eq!(response.status().as_u16(), status, "{step} {headers:?}");
             assert_eq!(response.headers().contains_key("content-encoding"), is_encoded);
+        }
+    }
+
+    #[test]
+    fn releases_that_read_errors_get_the_status() {
+        for (version, status) in [
+            ("3.11.3", 409),
+            ("3.12.0", 409),
+            ("4.0.0", 409),
+            ("3.11.2", 307),
+            ("3.9.12", 307),
+            ("3.11.4-beta.1", 307),
+            ("4", 307),
+            ("", 307),
+        ] {
+            let sdk = format!("@cloudbase/js-sdk/{version}");
+            for transport in [NODE, WECHAT] {
+                assert_eq!(conflict("commit", &[(SDK.0, &sdk), transport], "lost").status(), status, "{version}");
+            }
         }
     }
 

@@ -1,4 +1,4 @@
-//! Reports a failed write or count outside a transaction to js-sdk 3, which drops the error on Node.js and in Mini Programs.
+//! Reports a failed write or count outside a transaction to older releases of js-sdk 3, which drop the error on Node.js and in Mini Programs.
 //!
 //! No response puts a `code` into the result of these calls, so a refused write would look like a success. The transport is made to
 //! throw instead, as for a commit.

@@ -1,10 +1,12 @@
 //! REST responses: an HTTP status that reflects the outcome, and `{code, message, requestId}` for errors.
 
 use axum::body::Body;
+use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, Response, StatusCode, header};
 use yunbase_base::call::Failure;
 use yunbase_base::error_code::ErrorCode;
 
+use super::route::{self, Route};
 use crate::envelope::{Answer, body_of_failure};
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
@@ -28,6 +30,22 @@ pub(crate) fn respond(outcome: Result<Answer, Failure>, request_id: &str) -> Res
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json; charset=utf-8"));
     if let Ok(value) = HeaderValue::from_str(request_id) {
         headers.insert(REQUEST_ID, value);
+    }
+    response
+}
+
+/// The response to a database request that has succeeded. js-sdk accepts only these statuses for the start and the end of a transaction.
+pub(crate) fn respond_to_success(parts: &Parts, answer: Answer, request_id: &str) -> Response<Body> {
+    let mut response = respond(Ok(answer), request_id);
+    match route::parse(super::method(parts), parts.uri.path()).map(|address| address.route) {
+        Ok(Route::StartTransaction) => *response.status_mut() = StatusCode::CREATED,
+        Ok(Route::Commit { .. } | Route::Rollback { .. }) => {
+            *response.status_mut() = StatusCode::NO_CONTENT;
+            *response.body_mut() = Body::empty();
+            // With this header, older releases in a browser would fail to parse the empty body.
+            response.headers_mut().remove(header::CONTENT_TYPE);
+        }
+        _ => {}
     }
     response
 }

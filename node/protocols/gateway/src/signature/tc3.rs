@@ -90,26 +90,43 @@ impl<'a> Claim<'a> {
         }
     }
 
-    /// Whether the signature was made with `secret`.
+    /// Whether the signature was made with `secret`, for the request's host or one of `other_hosts`.
     pub(super) fn verify(
         &self,
         request: &SignedRequest<'_>,
         binary: BinaryParts<'_>,
         secret: &str,
+        other_hosts: impl FnOnce() -> Vec<String>,
     ) -> Result<bool, Failure> {
+        let payload = match self.signed_params {
+            Some(list) => payload_hash(list, request, binary),
+            None => hex::encode(Sha256::digest(request.body)),
+        };
+        if self.verify_payload(request, &payload, secret)? {
+            return Ok(true);
+        }
+        for host in other_hosts() {
+            if self.verify_payload(&SignedRequest { host: &host, ..*request }, &payload, secret)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn verify_payload(&self, request: &SignedRequest<'_>, payload: &str, secret: &str) -> Result<bool, Failure> {
         // mgr writes the method in capitals, node3 as its caller wrote it: the Cloud API flavour takes both.
-        let rest = self.canonical_after_method(request, binary)?;
+        let rest = self.canonical_after_method(request, payload)?;
         let genuine_as = |method: &str| same(self.sign(method, &rest, secret).as_bytes(), self.signature.as_bytes());
         let lower = genuine_as(&request.method.to_ascii_lowercase());
         let upper = self.signed_params.is_none() && genuine_as(&request.method.to_ascii_uppercase());
         Ok(lower | upper)
     }
 
-    fn canonical_after_method(&self, request: &SignedRequest<'_>, binary: BinaryParts<'_>) -> Result<String, Failure> {
+    fn canonical_after_method(&self, request: &SignedRequest<'_>, payload: &str) -> Result<String, Failure> {
         let mut canonical = String::with_capacity(512);
-        let (payload, path) = match self.signed_params {
-            Some(list) => (payload_hash(list, request, binary), format!("//{}{}", request.host, request.path)),
-            None => (hex::encode(Sha256::digest(request.body)), request.path.to_owned()),
+        let path = match self.signed_params {
+            Some(_) => format!("//{}{}", request.host, request.path),
+            None => request.path.to_owned(),
         };
         for part in ["", &path, request.raw_query] {
             canonical.push_str(part);
@@ -121,7 +138,7 @@ impl<'a> Claim<'a> {
                 canonical.push_str(part);
             }
         }
-        for part in ["\n", self.signed_headers, "\n", &payload] {
+        for part in ["\n", self.signed_headers, "\n", payload] {
             canonical.push_str(part);
         }
         Ok(canonical)

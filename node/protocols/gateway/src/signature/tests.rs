@@ -28,7 +28,10 @@ impl Sample {
             headers.insert(name, HeaderValue::from_bytes(value.as_bytes()).unwrap());
         }
         let limits = Limits::default();
-        let members = Members::parse(self.body.as_bytes(), &limits)?;
+        let members = match self.body.as_str() {
+            "" => Members::from_entries(Vec::new()),
+            body => Members::parse(body.as_bytes(), &limits)?,
+        };
         let request = SignedRequest {
             method: self.method,
             host: &self.host,
@@ -227,6 +230,32 @@ fn the_cloud_api_flavour_covers_the_whole_body() {
         sample.body = r#"{"Limit":2}"#.into();
         assert_refused(&sample, "changed body");
     }
+}
+
+/// The signatures are from `@cloudbase/signature-nodejs`, for the host `ENV.api.tcloudbasegateway.com`.
+#[test]
+fn a_request_to_an_address_may_be_signed_for_the_gateway_host_of_its_environment() {
+    let signed = |key: &str, params: &str, signature: &str| {
+        let authorization = format!(
+            "TC3-HMAC-SHA256 Credential={key}/2023-11-14/tcb/tc3_request, {params}SignedHeaders=content-type;host, Signature={signature}"
+        );
+        Sample { host: "127.0.0.1:7600".into(), query: String::new(), ..tc3() }.header("authorization", &authorization)
+    };
+    // The key is for env-2, and a read states no environment.
+    let read = |signature| Sample {
+        method: "GET",
+        path: "/v1/database".into(),
+        body: String::new(),
+        ..signed("AKIDLIMITED", "", signature)
+    };
+    let own = read("cdacfbaae985fddb2faa84148049787ffec7f8070c77b0987f09bf2f86898768");
+    assert_eq!(own.authenticate().unwrap().key_id, "AKIDLIMITED");
+    assert_refused(&read("79b3a75b4702edbf85aaca98f1f1ef6857d30c835f768db2469991923804848f"), "signed for env-1");
+    assert_refused(&Sample { host: "db.example".into(), ..own }, "sent to a name");
+
+    let signature = "bb134158ba6d917145bb4af4de0a7762deb14f46de5806731951f3d5d6e4e802";
+    let action = signed("AKIDEXAMPLE", "SignedParams=envname, ", signature);
+    assert!(Sample { body: r#"{"envName":"env-2"}"#.into(), ..action }.authenticate().is_ok());
 }
 
 /// Requests as the unmodified packages sent them, one for each kind of signature.

@@ -10,12 +10,15 @@ export function keyVariables({ secretId, secretKey, sessionToken }: CreateKeyRes
 /** A program that uses it, for one environment; a key that opens all needs one to be named. */
 export function keyCode(env: string, isTemporary: boolean, { host, protocol }: URL): string {
   const prefix = isTemporary ? 'SDK' : 'YUNBASE';
-  return `const tcb = require('@cloudbase/node-sdk');
+  return `import tcb from '@cloudbase/node-sdk';
 
+// Without this line and registerHost, the SDK contacts Tencent Cloud.
+process.env.TENCENTCLOUD = 'true';
 const app = tcb.init({
   env: '${env || '…'}',
   secretId: process.env.${prefix}_SECRET_ID,
   secretKey: process.env.${prefix}_SECRET_KEY,${isTemporary ? '\n  sessionToken: process.env.SDK_SESSION_TOKEN,' : ''}
   serviceUrl: '${protocol}//${host}/admin',
-});`;
+});
+app.registerHost?.('${host}', '${protocol.slice(0, -1)}');`;
 }

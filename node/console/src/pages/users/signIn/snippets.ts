@@ -25,14 +25,12 @@ export const publishableKeyCode = (env: string, url: URL, key: string) => `${app
 const { data } = await app.database().collection('articles').get();`;
 
 /** On the developer's own server, beside the key file. */
-export const ticketCode = (env: string) => `const tcb = require('@cloudbase/node-sdk');
+export const ticketCode = (env: string) => `import tcb from '@cloudbase/node-sdk';
+import credentials from './${KEY_FILE}' with { type: 'json' };
 
-const app = tcb.init({
-  env: '${env}',
-  credentials: require('./${KEY_FILE}'),
-});
+const app = tcb.init({ env: '${env}', credentials });
 // After authenticating the user, pass a stable user ID of 4 to 32 characters.
-const ticket = app.auth().createTicket('customer-77');`;
+const ticket = await app.auth().createTicket('customer-77');`;
 
 export const ticketAppCode = (env: string, url: URL) => `${app(env, url)}
 await app.auth().signInWithCustomTicket(async () => {
