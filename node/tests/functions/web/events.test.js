@@ -17,7 +17,8 @@ function expressApp(origin) {
 }
 
 function koaApp() {
-  const app = new (require('koa'))();
+  // Koa 4 calls `socket.off`, which the stand-in socket of serverless-http 4.0.0 lacks.
+  const app = new (require('koa-3'))();
   app.use((ctx) => {
     ctx.cookies.set('a', '1');
     ctx.body = { ip: ctx.ip };
