@@ -7,6 +7,7 @@ const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 
+const NODE_MAJOR_MIN = 26;
 const IS_WINDOWS = process.platform === 'win32';
 /** @type {NodeJS.Signals[]} */
 const SIGNALS = IS_WINDOWS ? ['SIGINT', 'SIGBREAK'] : ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'];
@@ -78,4 +79,8 @@ function run(binary) {
   });
 }
 
+// npm only warns about `engines`.
+if (parseInt(process.versions.node, 10) < NODE_MAJOR_MIN) {
+  fail(`yunbase needs Node.js ${NODE_MAJOR_MIN} or later, but this is ${process.versions.node}; install it from https://nodejs.org`);
+}
 run(findBinary());

@@ -66,6 +66,11 @@ test('finds the binary in the package for Windows', (t) => {
   assert.match(run(install(t, 'echo "$0"', { platform: 'win32-x64' })).stdout, /win32-x64\/bin\/yunbase\.exe\n/);
 });
 
+test('refuses an old Node.js', (t) => {
+  const old = "data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '24.1.0' })";
+  assertFails(['--import', old, ...install(t, 'true')], 'needs Node.js 26 or later, but this is 24.1.0');
+});
+
 test('names an unsupported platform', (t) => {
   assertFails(install(t, null, { platform: 'freebsd-x64' }), 'no binary for freebsd-x64; the supported platforms are darwin-arm64, ');
 });

@@ -153,7 +153,7 @@ pub(crate) const KEYS: &[Key] = &[
     key(
         "functions_node",
         "",
-        "Node.js binary for functions, version 20 or later; empty = the one in `functions_runtime`, otherwise the one on the PATH",
+        "Node.js binary for functions, version 26 or later; empty = the one in `functions_runtime`, otherwise the one on the PATH",
     ),
     key(
         "functions_python",

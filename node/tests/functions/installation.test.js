@@ -23,6 +23,19 @@ test('where no node can run functions, deploy and invoke give the reason', async
   assert.doesNotMatch(stderr, /tried for/);
 });
 
+test('a node with Node.js 24 runs no function, and says what to run', async () => {
+  const old = write('old/node', `#!/bin/sh\n[ "$1" = --version ] && exec echo v24.11.0\nexec '${process.execPath}' "$@"\n`);
+  fs.chmodSync(old, 0o755);
+  const site = new Site(19960, { functions_node: old });
+  const { server } = await site.bootstrap();
+  const advice = /is Node\.js v24\.11\.0, but functions need version 26 or later; run `yunbase fn setup --dir \//;
+  await retry(async () => assert.match(server.log, advice));
+  assert.match((await site.attempt(['fn', 'deploy', hello])).stderr, advice);
+  const { status, stderr } = await site.attempt(['fn', 'invoke', 'hello']);
+  assert.notEqual(status, 0);
+  assert.match(stderr, advice);
+});
+
 test('functions run after an upgrade has replaced the program of a running node', async () => {
   const [site, program] = [new Site(19930), path.join(scratch, 'yunbase')];
   const node = await site.bootstrap();

@@ -84,12 +84,12 @@ test('a kernel without seccomp filters is reported, and one that lacks only Land
 });
 
 test('an old Node.js is reported, and so is one that fails only in the sandbox', async () => {
-  const old = program('old/node', '[ "$1" = --version ] && echo v12.22.9');
+  const old = program('old/node', 'echo v24.11.0');
   await restart([], { YUNBASE_FUNCTIONS_NODE: old });
-  await reports('host_old_node', /yunbase fn setup/);
+  await reports('host_old_node', /yunbase fn setup --dir \//);
 
   // Doctor probes again, so it sees the replacement without a restart.
-  program('old/node', '[ "$1" = --version ] && exec echo v24.1.0\nsleep 1; echo cannot open libicu.so >&2; exit 127');
+  program('old/node', '[ "$1" = --version ] && exec echo v26.1.0\nsleep 1; echo cannot open libicu.so >&2; exit 127');
   assert.match((await site.attempt(['doctor', '-o', 'jsonl'])).stdout, /"host_worker_fails".*exit status: 127.*libicu\.so/);
 });
 

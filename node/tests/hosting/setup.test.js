@@ -24,9 +24,11 @@ function server(name, port) {
   const [root, url] = [path.join(scratch, name), `http://127.0.0.1:${port}`];
   const [etc, data] = [path.join(root, 'etc'), path.join(root, 'data')];
   const config = path.join(etc, 'yunbase.toml');
-  // Setup looks only for this folder, and these tests call no function.
+  // Setup looks only at these versions, and these tests call no function.
   const runtime = path.join(scratch, 'runtime');
-  fs.mkdirSync(path.join(runtime, 'node_modules/wx-server-sdk'), { recursive: true });
+  for (const [sdk, version] of [['wx-server-sdk', '4.0.2'], ['@cloudbase/node-sdk', '3.18.3']]) {
+    write(`runtime/node_modules/${sdk}/package.json`, JSON.stringify({ version }));
+  }
   const flags = ['setup', '--config', config, '--data-dir', data, '--groups=1', '--chunk-reserve-mib=16', '--disk-reserve-mib=0', '--s3-address=',
     '--functions-runtime', runtime, `--peer-address=127.0.0.1:${port + 1}`, `--metrics-address=127.0.0.1:${port + 3}`];
   return { root, url, etc, data, config, flags, read: (file) => fs.readFileSync(path.join(etc, file), 'utf8') };

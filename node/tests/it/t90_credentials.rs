@@ -144,7 +144,7 @@ fn doctor_is_clean_once_its_fixes_are_applied_to_an_existing_cluster() {
     assert!(save.status().unwrap().success());
     // The function runtime may not be installed yet when this test runs.
     eventually("a clean report", || {
-        let tolerated = ["host_no_runtime", "host_old_node", "public_url_unreachable"];
+        let tolerated = ["host_no_runtime", "public_url_unreachable"];
         let found = checks(&hosts);
         found.iter().all(|it| tolerated.contains(&it.as_str()))
     });

@@ -22,6 +22,7 @@ use crate::call::Reason;
 use crate::sandbox::{Isolation, Launcher, ProtectionState, SandboxOptions, WORKER_SCRIPT};
 pub use directory::{has_runtime, runtime_directory};
 pub(crate) use machine::Machine;
+pub use runtime::{NODE_MAJOR, is_old_node};
 
 /// Begins the name of every [`Lack`]. In a node's status it tells them from the protections.
 pub const CHECK_PREFIX: &str = "host_";
@@ -77,10 +78,7 @@ pub async fn examine(
     lacks: &mut Vec<Lack>,
 ) -> Result<Launcher, String> {
     lacks.extend(runtime::check_packages(runtime));
-    match runtime::check_node(&options.node).await {
-        Ok(lack) => lacks.extend(lack),
-        Err(lack) => return Err(fatal(lack, lacks)),
-    }
+    runtime::check_node(&options.node, runtime).await.map_err(|lack| fatal(lack, lacks))?;
     let launcher = Launcher::new(options).await;
     let launcher = launcher.map_err(|error| error.to_string())?;
     lacks.extend(of_sandbox(&launcher, minimum));

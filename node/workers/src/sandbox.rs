@@ -217,7 +217,7 @@ enum Inner {
     Locked(Box<locked::Locked>),
 }
 
-pub(crate) const NODE_OPTIONS: [&str; 2] = [
+const NODE_OPTIONS: [&str; 2] = [
     // Functions that were written for Node.js 16 and older use DES, RC4 and old PKCS #12 files. TLS is not affected.
     "--openssl-legacy-provider",
     // In MiB. A larger young generation adds about 30 MiB to a busy worker, and does not make calls faster.
@@ -233,7 +233,7 @@ impl Launcher {
     pub async fn new(mut options: SandboxOptions) -> Result<Self, SandboxError> {
         let missing = |path: &Path, error: io::Error| SandboxError::NoNode {
             path: path.to_owned(),
-            why: format!("{error}; set functions_node to a Node.js binary, version 20 or later"),
+            why: format!("{error}; set functions_node to a Node.js binary, version 26 or later"),
         };
         // A worker finds them in another tree, where symlinks would lead astray.
         let node = real_path(&options.node);

@@ -35,6 +35,7 @@ use yunbase_cli::language::Language;
 use yunbase_cli::output::{OutputArgs, Printed, shell};
 
 pub(super) use entry::{plain as printable, text as entry_text};
+pub use setup::is_current as is_runtime_current;
 pub(super) use setup::{RUNTIME_FOLDER, install as install_runtime};
 
 /// Examples of everything that one does with a function.

@@ -120,7 +120,6 @@ async fn store_level(store: &ClusterStore, audit: &Audit, origin: &Origin, level
     store.commit(changes).await
 }
 
-#[tonic::async_trait]
 impl Upgrades for UpgradeService {
     async fn get_upgrade_status(
         &self,
@@ -197,5 +196,17 @@ mod tests {
         let mut hung = Verdicts::default();
         hung.nodes.entry(1).or_default().faults.insert(Fault::Disk, String::new());
         assert_eq!([1, 2].map(|node| can_stop_with(&[up, up, up], &hung, node)), [true, false]);
+    }
+
+    #[test]
+    fn the_last_node_that_runs_functions_cannot_stop() {
+        let can_stop = |lacking: [bool; 3]| {
+            let nodes = (1..).zip(lacking.map(|lacks_runtime| Verdict { lacks_runtime, ..Verdict::default() }));
+            let verdicts = Verdicts { own: 1, nodes: nodes.collect() };
+            [1, 2, 3].map(|node| stop_blocked_by(&StatusResponse::default(), &verdicts, node).is_none())
+        };
+        assert_eq!(can_stop([true, false, false]), [true; 3]);
+        assert_eq!(can_stop([true, true, false]), [true, true, false]);
+        assert_eq!(can_stop([true; 3]), [true; 3]);
     }
 }

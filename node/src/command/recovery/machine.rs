@@ -74,9 +74,9 @@ pub(in crate::command) async fn lock_folder(data_dir: &Path) -> Result<File, Cli
     Ok(folder)
 }
 
-/// Runs `fn setup`, unless it has been run. Returns whether the runtime is there.
+/// Runs `fn setup`, unless the runtime is current. Returns whether the runtime is there.
 pub(in crate::command) async fn install_runtime(owner: Owner, folder: &Path) -> bool {
-    if folder.join("node_modules/wx-server-sdk").is_dir() {
+    if yunbase_project::functions::is_runtime_current(folder) {
         return true;
     }
     let install = async {

@@ -71,7 +71,7 @@ pub(super) async fn prepare(plan: &mut Plan) -> Result<File, CliError> {
         None => lock_folder(&host.data_dir).await?,
     };
     let runtime = &plan.config.functions_runtime;
-    let had_runtime = runtime.join("node_modules/wx-server-sdk").is_dir();
+    let had_runtime = yunbase_project::functions::is_runtime_current(runtime);
     if install_runtime(host.owner, runtime).await {
         must_stop |= !had_runtime;
     } else {

@@ -9,24 +9,26 @@ use tokio::process::Command;
 
 use super::{Lack, START_MAX};
 use crate::package::needed_dependencies;
-use crate::sandbox::NODE_OPTIONS;
 
-const NODE_MAJOR_MIN: u32 = 20;
-const NODE_FIX: &str = "run `yunbase fn setup` as the node's user, or set functions_node to a Node.js binary, version 20 or later; then restart the node";
+/// The major version of Node.js that `yunbase fn setup` installs, and the oldest that runs functions.
+pub const NODE_MAJOR: u32 = 26;
 const START_FIX: &str = "install the libraries that Node.js needs, such as libatomic (Debian: apt install libatomic1; RHEL: dnf install libatomic), or run `yunbase fn setup` as the node's user; then restart the node";
 pub(super) const SHARED_PACKAGES: [&str; 2] = ["wx-server-sdk", "@cloudbase/node-sdk"];
 
-/// What is wrong with the Node.js at `node`. With an error, no worker can start.
-pub(super) async fn check_node(node: &Path) -> Result<Option<Lack>, Lack> {
-    let shown = node.display();
+/// Says why the Node.js at `node` cannot run workers. `runtime` is the folder of `yunbase fn setup`.
+pub(super) async fn check_node(node: &Path, runtime: &Path) -> Result<(), Lack> {
+    let (shown, runtime) = (node.display(), runtime.display());
+    let install = format!(
+        "run `yunbase fn setup --dir {runtime}` as the node's user; if functions_node is set, remove it or set it to Node.js {NODE_MAJOR} or later; then restart the node"
+    );
     let missing = |why: String, fix: &str| {
         let why = format!("Node.js cannot be started: {shown}: {why}");
         Lack::new("host_no_node", why, fix)
     };
-    let output = match run(node, &["--version"]).await {
+    let output = match print_version(node).await {
         Ok(output) => output,
-        Err(error) if error.kind() == io::ErrorKind::TimedOut => return Ok(None),
-        Err(error) => return Err(missing(error.to_string(), NODE_FIX)),
+        Err(error) if error.kind() == io::ErrorKind::TimedOut => return Ok(()),
+        Err(error) => return Err(missing(error.to_string(), &install)),
     };
     if !output.status.success() {
         let said = String::from_utf8_lossy(&output.stderr);
@@ -34,27 +36,23 @@ pub(super) async fn check_node(node: &Path) -> Result<Option<Lack>, Lack> {
         return Err(missing(format!("{first} ({})", output.status), START_FIX));
     }
     let version = String::from_utf8_lossy(&output.stdout).trim().to_owned();
-    if major_of(&version).is_none_or(|major| major >= NODE_MAJOR_MIN) {
-        return Ok(None);
+    if is_old_node(&version) {
+        let why = format!("{shown} is Node.js {version}, but functions need version {NODE_MAJOR} or later");
+        return Err(Lack::new("host_old_node", why, install));
     }
-    let why = format!("{shown} is Node.js {version}, but functions need version {NODE_MAJOR_MIN} or later");
-    let lack = Lack::new("host_old_node", why, NODE_FIX);
-    // A version that accepts the options of a worker may run some functions.
-    let arguments = [&NODE_OPTIONS[..], &["--eval", "0"]].concat();
-    match run(node, &arguments).await {
-        Ok(output) if !output.status.success() => Err(lack),
-        _ => Ok(Some(lack)),
-    }
+    Ok(())
 }
 
-async fn run(node: &Path, arguments: &[&str]) -> io::Result<Output> {
+async fn print_version(node: &Path) -> io::Result<Output> {
     let mut command = Command::new(node);
-    command.args(arguments).env_remove("NODE_OPTIONS").stdin(Stdio::null()).kill_on_drop(true);
+    command.arg("--version").env_remove("NODE_OPTIONS").stdin(Stdio::null()).kill_on_drop(true);
     tokio::time::timeout(START_MAX, command.output()).await?
 }
 
-fn major_of(version: &str) -> Option<u32> {
-    version.strip_prefix('v')?.split('.').next()?.parse().ok()
+/// Whether a version of Node.js, such as `v24.1.0` or `24.1.0`, is too old for functions.
+pub fn is_old_node(version: &str) -> bool {
+    let major = version.trim_start_matches('v').split('.').next();
+    major.and_then(|major| major.parse::<u32>().ok()).is_some_and(|major| major < NODE_MAJOR)
 }
 
 /// Reports shared packages that `runtime` lacks, or has in another major version than deploys rely on.
@@ -86,8 +84,14 @@ mod tests {
     #[cfg(target_os = "linux")]
     #[tokio::test]
     async fn a_node_js_that_fails_at_once_is_reported_with_the_libraries_to_install() {
-        let lack = check_node(Path::new("/bin/false")).await.unwrap_err();
+        let lack = check_node(Path::new("/bin/false"), Path::new("runtime")).await.unwrap_err();
         assert_eq!((lack.check, lack.fix.as_str()), ("host_no_node", START_FIX));
+    }
+
+    #[test]
+    fn only_a_version_below_26_is_old() {
+        let versions = ["v8.9.4", "24.1.0", "v25.9.0", "v26.0.0", "26.10.0", "v100.0.0", "nightly"];
+        assert_eq!(versions.map(is_old_node), [true, true, true, false, false, false, false]);
     }
 
     #[test]

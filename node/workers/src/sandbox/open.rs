@@ -57,7 +57,7 @@ fn spawn(
     let (mut child, family) = Family::spawn(command).map_err(|error| match error.kind() {
         ErrorKind::NotFound | ErrorKind::PermissionDenied => SandboxError::NoNode {
             path: options.node.clone(),
-            why: format!("{error}; set functions_node to a Node.js binary, version 20 or later"),
+            why: format!("{error}; set functions_node to a Node.js binary, version 26 or later"),
         },
         _ => io_error("start Node.js")(error),
     })?;

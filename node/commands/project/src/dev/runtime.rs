@@ -1,4 +1,4 @@
-//! Finds the function runtime of a development cluster, and installs it for a project that lacks it.
+//! Finds the function runtime of a development cluster, and installs it for a project that lacks a current one.
 
 use std::fs::{self, File};
 use std::path::PathBuf;
@@ -8,16 +8,16 @@ use yunbase_cli::language::translated;
 use yunbase_cli::output::{print_warning, shell};
 use yunbase_cli::project_folder::DEV_DIRECTORY;
 use yunbase_cli::{say, sayln};
-use yunbase_workers::host::{missing_runtime, runtime_directory};
+use yunbase_workers::host::runtime_directory;
 
 use super::Problem;
 use super::watcher::Source;
-use crate::functions::{RUNTIME_FOLDER, install_runtime};
+use crate::functions::{RUNTIME_FOLDER, install_runtime, is_runtime_current};
 
 /// Returns the folder of the runtime. A cluster also starts without one, because only functions need it.
 pub(super) async fn provide(layout: &Layout, source: Option<&Source>) -> Result<PathBuf, Problem> {
     let own = runtime_directory(layout.path());
-    if std::env::var_os("YUNBASE_FUNCTIONS_RUNTIME").is_some() || missing_runtime(&own).is_none() {
+    if std::env::var_os("YUNBASE_FUNCTIONS_RUNTIME").is_some() || is_runtime_current(&own) {
         return Ok(own);
     }
     let Some(source) = source else {
@@ -34,7 +34,7 @@ pub(super) async fn provide(layout: &Layout, source: Option<&Source>) -> Result<
     home.write_gitignore()?;
     let folder = home.path().join(RUNTIME_FOLDER);
     let _lock = crate::file_lock::exclusive(File::create(folder.with_extension("lock"))?).await?;
-    if missing_runtime(&folder).is_some()
+    if !is_runtime_current(&folder)
         && let Err(error) = install_runtime(&folder).await
     {
         let reason = translated(&error);

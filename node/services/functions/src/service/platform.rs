@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::sync::Mutex;
 use yunbase_base::functions::platform::{LOCAL_SYSTEM, Platform};
+use yunbase_workers::host::is_old_node;
 use yunbase_workers::package::local_processor;
 
 /// Longest that Node.js may take to print its version.
@@ -22,7 +23,8 @@ impl LocalPlatform {
         if let Some((_, platform)) = known.as_ref().filter(|(asked, _)| *asked == node) {
             return platform.clone();
         }
-        let version = version_of(&node).await;
+        // A node with an old Node.js forwards its calls, so packages must not be chosen for that version.
+        let version = version_of(&node).await.filter(|version| !is_old_node(version));
         let platform = Platform::new(LOCAL_SYSTEM, local_processor(), version.as_deref());
         *known = Some((node, platform.clone()));
         platform
