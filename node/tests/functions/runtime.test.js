@@ -1,6 +1,6 @@
 'use strict';
 // What functions expect of their surroundings: work that is not awaited, old SDKs, files, and help when they cannot be loaded.
-/* global cloud */
+/* global before, cloud */
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
@@ -12,7 +12,7 @@ const { folderWith } = require('./runtime-folders');
 const { cli, collection, dev, eventually, newFunction, refusal, rows } = harness;
 const OLD_SDKS = ['0.8', '1', '2.0', '2.2'];
 const SDK = "const cloud = require('wx-server-sdk'); cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });";
-const names = Object.fromEntries(['unawaited', 'polling', 'busy', 'files', 'rooted', 'who', 'claimed', 'legacy', 'removed', 'protocols', 'variables', ...OLD_SDKS].map((key) => [key, newFunction()]));
+const names = Object.fromEntries(['unawaited', 'polling', 'busy', 'files', 'rooted', 'who', 'claimed', 'legacy', 'removed', 'assigned', 'protocols', 'variables', ...OLD_SDKS].map((key) => [key, newFunction()]));
 const call = (key, data, user) => harness.call(names[key], data, { node: dev.http[0], token: user?.token });
 const users = [];
 
@@ -113,6 +113,16 @@ const removed = async () => {
   };
 };
 
+const ASSIGNMENTS = `
+  const before = [typeof crypto.subtle, typeof navigator.hardwareConcurrency];
+  crypto = require('crypto');
+  (() => { 'use strict'; global.navigator = { appName: 'Netscape' }; })();`;
+const assigned = async () => ({
+  before,
+  after: [crypto.createHash('md5').update('').digest('hex').slice(0, 8), navigator.appName],
+  withoutSetter: Object.entries(Object.getOwnPropertyDescriptors(globalThis)).filter(([, { get, set }]) => get && !set).map(([name]) => name),
+});
+
 const protocols = async () => {
   let offered;
   // The server has no certificate, so the handshake ends after the offer.
@@ -137,6 +147,7 @@ test.before(async () => {
     [names.rooted]: { main: async () => require('helper'), files: { 'helper.js': 'module.exports = 42;' } },
     [names.legacy]: { main: legacy, config: { timeout: 30 } },
     [names.removed]: { main: removed },
+    [names.assigned]: { preamble: ASSIGNMENTS, main: assigned },
     [names.protocols]: { main: protocols },
     [names.variables]: { main: variables },
     [names.claimed]: { main: async (event) => event.userInfo.openId ?? 'none' },
@@ -171,6 +182,10 @@ test('old packages find the APIs of Node.js 24 that they use, and no web storage
     isStream: true,
     storage: ['undefined', 'undefined'],
   });
+});
+
+test('globals that have only a getter in Node.js can be assigned', async () => {
+  assert.deepEqual(await call('assigned'), { before: ['object', 'number'], after: ['d41d8cd9', 'Netscape'], withoutSetter: [] });
 });
 
 test('`fetch` does not offer HTTP/2, which would mix the requests of calls on one socket', async () => {

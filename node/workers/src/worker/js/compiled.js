@@ -4,7 +4,7 @@
  * own `/tmp` only while modules are loaded. Node.js checks each entry against its source, and ignores one that does not match.
  */
 const fs = require('node:fs');
-const Module = require('node:module');
+const { enableCompileCache, flushCompileCache, getCompileCacheDir } = require('node:module');
 const v8 = require('node:v8');
 
 /** @type {(name: string) => any} This module has no types. */
@@ -14,9 +14,6 @@ const frames = load('./frames');
 const FOLDER = '/tmp/.compile-cache';
 /** Less code is compiled sooner than it is passed on. */
 const BYTES_MIN = 64 << 10;
-/** Node.js before 22.10 lacks these. */
-const cache = /** @type {{enableCompileCache?(folder: string): void, getCompileCacheDir(): string, flushCompileCache?(): void}} */ (
-  /** @type {unknown} */ (Module));
 
 let isEnabled = false;
 let bytesMax = 0;
@@ -28,7 +25,7 @@ let received;
  * @param {number} frameBytesMax
  */
 function start(hasOwnTmp, frameBytesMax) {
-  isEnabled = hasOwnTmp && cache.flushCompileCache !== undefined;
+  isEnabled = hasOwnTmp;
   bytesMax = frameBytesMax;
 }
 
@@ -48,7 +45,7 @@ function attempt(step) {
 
 /** @param {string} folder */
 function sendCode(folder) {
-  cache.flushCompileCache?.();
+  flushCompileCache();
   const code = v8.serialize(fs.readdirSync(folder).map((name) => [name, fs.readFileSync(`${folder}/${name}`)]));
   if (code.length >= BYTES_MIN && code.length <= bytesMax) frames.send(frames.COMPILED, 0, code);
 }
@@ -61,8 +58,8 @@ function begin() {
   const isKnown = code.length > 0;
   let folder = '';
   attempt(() => {
-    cache.enableCompileCache?.(FOLDER);
-    folder = cache.getCompileCacheDir();
+    enableCompileCache(FOLDER);
+    folder = getCompileCacheDir() ?? '';
     fs.mkdirSync(folder, { recursive: true });
     for (const [name, bytes] of isKnown ? v8.deserialize(code) : []) fs.writeFileSync(`${folder}/${name}`, bytes);
   });

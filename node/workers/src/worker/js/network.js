@@ -10,7 +10,7 @@ const https = require('node:https');
 const { syncBuiltinESMExports } = require('node:module');
 const net = require('node:net');
 const tls = require('node:tls');
-const { getCallSites } = /** @type {{getCallSites?: (count: number) => Array<{scriptName: string}>}} */ (require('node:util'));
+const { getCallSites } = require('node:util');
 const { threadId } = require('node:worker_threads');
 const children = require('./children');
 const egress = require('./egress');
@@ -134,7 +134,7 @@ function keepFetchOnHttp1() {
   /** @param {any[]} given */
   const connectForHttp1 = (...given) => {
     const offersHttp2 = Array.isArray(given[0]?.ALPNProtocols) && includes(given[0].ALPNProtocols, 'h2');
-    const isOfFetch = offersHttp2 && find(getCallSites?.(FRAMES_MAX) ?? [], ({ scriptName }) => startsWith(scriptName, 'node:internal/deps/undici/'));
+    const isOfFetch = offersHttp2 && find(getCallSites(FRAMES_MAX), ({ scriptName }) => startsWith(scriptName, 'node:internal/deps/undici/'));
     if (isOfFetch) given[0] = { ...given[0], ALPNProtocols: ['http/1.1'] };
     return Reflect.apply(connect, tls, given);
   };

@@ -49,8 +49,8 @@ function offer({ folder, names, isAhead }) {
     const own = found.slice(0, found.lastIndexOf(inside) + inside.length);
     return versionIn(own) === versions.get(name) ? findOurs(request) : found;
   };
-  // `import` has a search of its own. Node.js before 22.15 cannot be told another: there, ES modules bring their packages.
-  Module.registerHooks?.({
+  // `import` has a search of its own.
+  Module.registerHooks({
     resolve(request, context, next) {
       try {
         return next(request, context);

@@ -12,12 +12,12 @@ const load = require;
 const Module = load('node:module');
 const { Url } = load('node:url');
 
-/** The release that removed `recursive` from `rmdir`, and made `url.parse` refuse a port that is no number. */
-const STRICT_MAJOR = 25;
 /** A URL up to the first colon after its host name, the rest of its host, and a final port. */
 const INVALID_PORT = /^(\s*(?:[a-z\d.+-]+:)?(?:\/\/)?(?:[^/?#]*@)?[^:/?#]*)(:[^/?#]*?)(:\d*)?(?=[/?#]|$)/i;
 /** Packages take these as the sign of a browser, and all functions of a shared worker would have one `sessionStorage`. */
 const WEB_STORAGE = ['localStorage', 'sessionStorage', 'Storage'];
+/** Node.js gives these globals no setter, but older code assigns them, as in an undeclared `crypto = require('crypto')`. */
+const READ_ONLY_GLOBALS = ['crypto', 'navigator'];
 
 /** @type {Map<string, unknown>} */
 const MODULES = new Map(Object.entries({
@@ -129,6 +129,16 @@ function acceptInvalidPorts() {
   };
 }
 
+/** The global keeps its getter until it is assigned. @param {string} name */
+function makeAssignable(name) {
+  Object.defineProperty(globalThis, name, {
+    configurable: true,
+    set(value) {
+      Object.defineProperty(this, name, { value, writable: true, enumerable: true, configurable: true });
+    },
+  });
+}
+
 function start() {
   const { F_OK, R_OK, W_OK, X_OK } = fs.constants;
   supply(buffer, { SlowBuffer });
@@ -136,12 +146,11 @@ function start() {
   supply(fs, { F_OK, R_OK, W_OK, X_OK });
   supply(ServerResponse.prototype, { writeHeader });
   supply(util, UTIL);
-  if (!Module.builtinModules.some((/** @type {string} */ name) => MODULES.has(name))) supplyModules();
-  if (parseInt(process.versions.node, 10) >= STRICT_MAJOR) {
-    supplyRecursiveRmdir();
-    acceptInvalidPorts();
-    for (const name of WEB_STORAGE) Reflect.deleteProperty(globalThis, name);
-  }
+  supplyModules();
+  supplyRecursiveRmdir();
+  acceptInvalidPorts();
+  for (const name of WEB_STORAGE) Reflect.deleteProperty(globalThis, name);
+  for (const name of READ_ONLY_GLOBALS) makeAssignable(name);
   Module.syncBuiltinESMExports();
   // Libraries pass these arguments on to threads, which refuse an option of the whole process.
   process.execArgv = process.execArgv.filter((option) => !/^--(openssl-legacy-provider|max-semi-space-size)/.test(option));

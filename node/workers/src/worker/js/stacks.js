@@ -55,8 +55,6 @@ function mapped(stack, sites) {
 
 function start() {
   const format = Error.prepareStackTrace;
-  // Node.js 20 does not expose its own.
-  if (format === undefined) return;
   Error.prepareStackTrace = (error, sites) => (scripts.size === 0 ? format(error, sites) : mapped(format(error, sites), sites));
 }
 

@@ -19,8 +19,7 @@ const LONG_TURN_MS = 40;
 const [MEASURED_TURN_MS, MEASURE_EVERY_MS] = [2, 20];
 const NO_VERSION = 0xffff_ffff;
 
-/** @type {() => NodeJS.CpuUsage} Before Node.js 22.19, only the time of all threads is known. */
-const usage = Reflect.get(process, 'threadCpuUsage') ?? process.cpuUsage;
+const { threadCpuUsage } = process;
 
 /** @type {Instance | undefined} */
 let running;
@@ -29,7 +28,7 @@ let [beganMs, measuredMs, measuredCpuMs] = [0, 0, 0];
 
 /** The CPU time since the last measurement. @param {number} now */
 function measureCpu(now) {
-  const [{ user, system }, before] = [usage(), measuredCpuMs];
+  const [{ user, system }, before] = [threadCpuUsage(), measuredCpuMs];
   [measuredMs, measuredCpuMs] = [now, (user + system) / 1000];
   return measuredCpuMs - before;
 }

@@ -2,7 +2,7 @@
 // Finds the timers, file operations and jobs in the thread pool that a call has started, from the resources that Node.js reports.
 
 const { AsyncResource, asyncWrapProviders, createHook, executionAsyncResource } = require('node:async_hooks');
-const { getCallSites } = /** @type {{getCallSites?: (count: number) => Array<{scriptName: string}>}} */ (require('node:util'));
+const { getCallSites } = require('node:util');
 const { hasJustDisconnected, isUnreferenced, noteHttp2 } = require('./connections');
 const holds = require('./holds');
 const { isPoll } = require('./intervals');
@@ -30,7 +30,7 @@ const FRAMES_MAX = 12;
 const called = new WeakSet();
 /** @type {WeakSet<object>} Those that can outlive their call, and serve later ones. */
 const handles = new WeakSet();
-/** @type {WeakMap<object, object>} The context in which a native module has started work. Node.js 24 does not restore it for the callback. */
+/** @type {WeakMap<object, object>} The context in which a native module has started work. Node.js does not restore it for the callback. */
 const origins = new WeakMap();
 
 /** @param {any} timer @returns {Work} */
@@ -87,11 +87,11 @@ function noteReconnection(timer) {
   });
 }
 
-/** Whether the code that is setting a timer maintains a pool. Before Node.js 22.14, that is not known. @param {import('./holds').Call} call */
+/** Whether the code that is setting a timer maintains a pool. @param {import('./holds').Call} call */
 function isInPool({ isFirst, scope }) {
   // Reading the stack takes time, so other functions do it only in their first call.
   if (!scope.isOneAtATime || !(isFirst || scope.hasDatabase)) return false;
-  const caller = find(getCallSites?.(FRAMES_MAX) ?? [], ({ scriptName }) => !startsWith(scriptName, 'node:') && !startsWith(scriptName, __dirname));
+  const caller = find(getCallSites(FRAMES_MAX), ({ scriptName }) => !startsWith(scriptName, 'node:') && !startsWith(scriptName, __dirname));
   return POOLS.test(caller?.scriptName ?? '');
 }
 
@@ -107,8 +107,7 @@ function init(id, type, _trigger, resource) {
   if (type === 'TickObject') return loop.countTick();
   if (type === 'Timeout' && !loop.isOwn()) noteReconnection(resource);
   if (type === 'HTTP2SESSION') loop.afterTurn(() => noteHttp2(ownerOf(resource)));
-  // Older releases of Node.js also report promises.
-  if (type === 'Microtask' || type === 'PROMISE' || loop.isOwn()) return;
+  if (type === 'Microtask' || loop.isOwn()) return;
   const call = calls.current();
   if (call === undefined) return noteLoadingWork(id, type, resource);
   call.hasOtherWork = true;
@@ -147,8 +146,7 @@ function trackJobs(owner, names) {
 }
 
 function start() {
-  const options = { init, before, trackPromises: false };
-  createHook(options).enable();
+  createHook({ init, before, trackPromises: false }).enable();
   const webCrypto = Object.getPrototypeOf(globalThis.crypto.subtle);
   trackJobs(webCrypto, Object.keys(webCrypto));
   trackJobs(Reflect.get(globalThis, 'WebAssembly'), ['compile', 'instantiate']);
