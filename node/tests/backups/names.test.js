@@ -113,7 +113,7 @@ describe('the successor of a purged environment', () => {
 
   test('gets neither its operators nor, from a backup, its keys', async () => {
     assert.deepEqual((await site.cli('operator', 'list')).match(/\w+@\w+/g), ['viewer@prod']);
-    await inShop('backup', 'restore', ...repo, '--yes');
+    await inShop('backup', 'restore', ...repo, '--access', 'backup', '--yes');
     assert.doesNotMatch(await site.cli('key', 'list'), /"shop"/);
   });
 

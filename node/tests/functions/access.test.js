@@ -353,7 +353,7 @@ test('a list outlasts a rollback, a deploy without it and a restore', async () =
   for (const name of ['paid', 'receiver']) assert.match((await cluster.attempt(['policy', 'unset', `callers.${name}`])).stderr, /cannot lose its `callers`/);
   assert.match((await declare({})).stderr, /`paid` declares no `callers`, and keeps its list @wechat/);
   await cluster.cli('fn', 'rollback', 'server');
-  await cluster.cli('backup', 'restore', ...REPOSITORY, '--yes');
+  await cluster.cli('backup', 'restore', ...REPOSITORY, '--access', 'backup', '--yes');
   const listed = JSON.parse(await cluster.cli('fn', 'list', '-o', 'json'));
   assert.deepEqual(['paid', 'server', 'page'].map((name) => listed.find((row) => row.function === name).callers), ['@wechat', '@none', null]);
   assert.equal((await post('/http/prod/server/open')).status, 403);

@@ -120,7 +120,7 @@ test('a restore in place', async () => {
   const second = await stateOf(shop);
   const unchanged = BACKED_UP.map(({ name }) => name).filter((name) => JSON.stringify(first[name]) === JSON.stringify(second[name]));
   assert.deepEqual(unchanged, CONSTANT);
-  const plan = await restore('--at', at);
+  const plan = await restore('--at', at, '--access', 'backup');
   assert.match(plan, /notices \(1\) are held .*: payment\/\d+\/paid-2\n/);
   // The plan names each setting that only the present has, whatever its kind.
   const named = plan.split('\n').filter((line) => / are removed: /.test(line)).flatMap((line) => line.split(' are removed: ')[1].split(', '));
