@@ -1,1 +1,0 @@
-import{t}from"./lock-D9AgoZOE.js";import{t as e}from"./useTranslation-BczSiMEF.js";import{t as n}from"./notes-Bem0uTGT.js";import{a}from"./i18nInstance-CGWAZAfj.js";var i=a();function r({reason:a}){let{t:r}=e(`shell`);return i.jsx(n,{icon:t,title:r(`closed`),children:a})}export{r as t};

@@ -1,1 +1,0 @@
-export{t as default}from"./HostNotes-D-3WpLsb.js";

@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-2T-0ua4l.js";
