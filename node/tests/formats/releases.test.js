@@ -195,7 +195,7 @@ for (const [release, added] of Object.entries(RELEASES)) {
       // A shop with a merchant could have had payments since, of which no record is left.
       await assert.rejects(backup('restore', '--at', expected.moments.earlier, '--dry-run'));
       await rpc('Wechat/RemovePayMerchant', { env: ENV, mchId: content.MERCHANT });
-      await backup('restore', '--at', expected.moments.earlier, '--yes');
+      await backup('restore', '--at', expected.moments.earlier, '--access', 'backup', '--yes');
       await rpc('Wechat/SetPayMerchant', { env: ENV, ...new Pay(content.MERCHANT, []).credentials, baseUrl: client.WECHAT_URL });
       await assertStage(ENV, 'earlier');
       await assertKeys();
