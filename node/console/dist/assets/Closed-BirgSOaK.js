@@ -1,0 +1,1 @@
+import{t}from"./lock-BZhHwth3.js";import{t as e}from"./useTranslation-BnwauaVb.js";import{t as n}from"./notes-B7KAuYvL.js";import{a}from"./i18nInstance-BDduKHtk.js";var i=a();function r({reason:a}){let{t:r}=e(`shell`);return i.jsx(n,{icon:t,title:r(`closed`),children:a})}export{r as t};

@@ -1,0 +1,1 @@
+import{t}from"./useTranslation-BnwauaVb.js";import{r}from"./fields-DEFxb2fW.js";import{a}from"./i18nInstance-BDduKHtk.js";var e=a();function i({choices:a,value:i,onChange:n}){let{t:o}=t(`enter`),s=(t,r)=>o(`preset.${t}.${r}`);return e.jsx(r,{label:o(`preset.label`),hint:s(`texts`,i),options:a.map(t=>({id:t,label:s(`names`,t)})),value:i,onChange:n})}export{i as t};

@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-BowgD17o.js";
