@@ -35,7 +35,7 @@ const README_LOOKS: Look[] = [
 const README: View[] = [
   { name: 'home', path: '{env}/home' },
   { name: 'documents', path: '{env}/data/cities' },
-  { name: 'function', path: '{env}/functions/certificate/code' },
+  { name: 'function', path: '{env}/functions/paid/code' },
   { name: 'cluster', path: '{env}/cluster' },
   { name: 'backups', path: '{env}/backups' },
   { name: 'alerts', path: '{env}/alerts' },

@@ -7,7 +7,7 @@ const path = require('node:path');
 const { createNetwork } = require('./network');
 
 /** @typedef {Record<string, any>} Members */
-/** @typedef {{url: string, env: string, appid: string, dir: string, settled: () => Promise<void>}} Node */
+/** @typedef {{url: string | string[], env: string, appid: string, dir: string, settled: () => Promise<void>}} Node */
 
 const SESSION_KEY = 'yunbase:session:';
 /** Taken now, because a test may replace them with fake timers. */
@@ -67,7 +67,7 @@ function createCaller({ url, env, appid, dir, settled }, identity) {
   const scope = { module, exports: module.exports, wx, ...createTimers(controller.signal) };
   const file = path.join(__dirname, 'wx-cloud.js');
   new Function(...Object.keys(scope), `${fs.readFileSync(file, 'utf8')}\n//# sourceURL=wx-cloud.js`)(...Object.values(scope));
-  const cloud = module.exports.install({ url, env, devUser });
+  const cloud = module.exports.install({ urls: [url].flat(), env, devUser });
 
   /** @type {Omit<import('./index').WechatUser, 'uid' | 'openid'>} */
   const caller = {
