@@ -177,7 +177,7 @@ mod tests {
         }
         for (text, passphrase) in [(&text[..], "another passphrase"), (&text[..text.len() - 3], PASSPHRASE)] {
             let opened = RecoveryFile::open(text, passphrase).await;
-            assert_matches!(opened, Err(Error::WrongPassword));
+            assert_matches!(opened.err(), Some(Error::WrongPassword));
         }
         for (text, reason) in [
             ("yunbase recovery file 2\n00", "format 2"),

@@ -407,15 +407,15 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let location = Location { address: folder.path().to_str().unwrap().to_owned(), s3_key: None };
         let absent = Repository::open(&location, "password").await;
-        assert_matches!(absent, Err(Error::NotFound(_)));
+        assert_matches!(absent.err(), Some(Error::NotFound(_)));
         let short = Repository::open_or_create(&location, "short").await;
-        assert_matches!(short, Err(Error::Invalid(_)));
+        assert_matches!(short.err(), Some(Error::Invalid(_)));
         let created = Repository::open_or_create(&location, "password").await;
         let (path, record) = ("environments/a", encode(&"plain text"));
         created.unwrap().put(path, record).await.unwrap();
 
         let wrong = Repository::open_or_create(&location, "Password").await;
-        assert_matches!(wrong, Err(Error::WrongPassword));
+        assert_matches!(wrong.err(), Some(Error::WrongPassword));
         let repository = Repository::open(&location, "password").await.unwrap();
         assert_eq!(repository.get::<String>(path).await.unwrap(), "plain text");
 
@@ -432,6 +432,6 @@ mod tests {
 
         std::fs::remove_file(folder.path().join(CONFIG)).unwrap();
         let keyless = Repository::open_or_create(&location, "password").await;
-        assert_matches!(keyless, Err(Error::Damaged { .. }));
+        assert_matches!(keyless.err(), Some(Error::Damaged { .. }));
     }
 }

@@ -92,7 +92,7 @@ mod tests {
                 Op::Update { collection: collection(), update },
                 Op::Remove { collection: collection(), filter: filter.clone(), multi: true },
             ] {
-                let code = check(&op).err().map(|failure| failure.code);
+                let code = check(&op).err().and_then(|failure| failure.known_code());
                 assert_eq!(code, is_refused.then_some(ErrorCode::InvalidParam), "{filter:?}");
             }
         }
