@@ -31,6 +31,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     // Encoded by the compiler: the types of `prost` do not know the options of our fields and lose them.
     let descriptors = PathBuf::from(std::env::var("OUT_DIR")?).join("yunbase.v1.bin");
     std::fs::write(descriptors, compiler.encode_file_descriptor_set())?;
-    tonic_prost_build::configure().bytes(".").compile_fds(compiler.file_descriptor_set())?;
+    tonic_prost_build::configure()
+        .trait_attribute(".", "#[trait_variant::make(Send)]")
+        .bytes(".")
+        .compile_fds(compiler.file_descriptor_set())?;
     Ok(())
 }

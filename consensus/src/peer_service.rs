@@ -53,7 +53,6 @@ pub(crate) fn peer_service(
 
 type Answers = Pin<Box<dyn Stream<Item = Result<proto::Response, Status>> + Send>>;
 
-#[tonic::async_trait]
 impl Peer for PeerEndpoint {
     type ExchangeStream = Answers;
 

@@ -296,7 +296,6 @@ impl Shared {
 
 type Frames = Pin<Box<dyn Stream<Item = Result<ResponseFrame, Status>> + Send>>;
 
-#[tonic::async_trait]
 impl Data for Service {
     type CallStream = Frames;
 

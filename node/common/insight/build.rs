@@ -3,5 +3,5 @@
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=proto");
     let descriptors = protox::compile(["spans.proto", "space.proto"], ["proto"])?;
-    Ok(tonic_prost_build::configure().compile_fds(descriptors)?)
+    Ok(tonic_prost_build::configure().trait_attribute(".", "#[trait_variant::make(Send)]").compile_fds(descriptors)?)
 }

@@ -4,6 +4,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=proto");
     let files = ["node", "joining", "addresses"].map(|name| format!("proto/yunbase/peer/v1/{name}.proto"));
     let descriptors = protox::compile(files, ["proto"])?;
-    tonic_prost_build::configure().bytes(".").compile_fds(descriptors)?;
+    tonic_prost_build::configure()
+        .trait_attribute(".", "#[trait_variant::make(Send)]")
+        .bytes(".")
+        .compile_fds(descriptors)?;
     Ok(())
 }

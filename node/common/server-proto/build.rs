@@ -30,7 +30,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     std::fs::write(descriptors, compiler.encode_file_descriptor_set())?;
 
     let mut set = compiler.file_descriptor_set();
-    let mut builder = tonic_prost_build::configure().bytes(".");
+    let mut builder = tonic_prost_build::configure().trait_attribute(".", "#[trait_variant::make(Send)]").bytes(".");
     for file in &mut set.file {
         if !of_sdk.contains(&Path::new(SDK_ROOT).join(file.name())) {
             continue;

@@ -229,7 +229,6 @@ fn answered<T>(fault: Option<FileFault>, answer: T) -> Answer<T> {
     }
 }
 
-#[tonic::async_trait]
 impl Storage for Service {
     async fn parameters(
         &self,

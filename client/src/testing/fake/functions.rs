@@ -119,7 +119,6 @@ fn answered<T>(fault: Option<FileFault>, answer: T) -> Answer<T> {
     }
 }
 
-#[tonic::async_trait]
 impl Functions for Service {
     async fn deploy(&self, call: Call<proto::DeployFunctionsRequest>) -> Answer<proto::DeployFunctionsResponse> {
         let fault = self.admit("Deploy", &call)?;

@@ -79,7 +79,6 @@ impl Fake {
     }
 }
 
-#[tonic::async_trait]
 impl Cluster for Fake {
     /// One group, led by node 1, with voters 1 and 2.
     async fn status(&self, _: Request<StatusRequest>) -> Result<Response<StatusResponse>, Status> {

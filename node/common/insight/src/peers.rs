@@ -89,7 +89,6 @@ impl PeerInsight {
     }
 }
 
-#[tonic::async_trait]
 impl Insight for PeerInsight {
     async fn steps(&self, request: Request<StepsRequest>) -> Result<Response<StepsResponse>, Status> {
         let message = request.into_inner();

@@ -195,7 +195,6 @@ pub fn serve_peers(routes: Routes, recorder: Arc<Recorder>, map: SharedMap) -> R
 
 struct PeerService(Arc<Recorder>);
 
-#[tonic::async_trait]
 impl Disks for PeerService {
     async fn report(&self, request: Request<ReportRequest>) -> Result<Response<ReportResponse>, Status> {
         let bytes = request.get_ref().call_bytes;

@@ -90,7 +90,6 @@ impl AliasesService {
     }
 }
 
-#[tonic::async_trait]
 impl AliasesRpc for AliasesService {
     async fn list_aliases(
         &self,

@@ -96,7 +96,6 @@ fn describe_acme(state: &State) -> CertificateStatus {
     }
 }
 
-#[tonic::async_trait]
 impl Certificates for CertificateService {
     async fn get_certificate_status(
         &self,

@@ -288,7 +288,6 @@ impl DataService {
     }
 }
 
-#[tonic::async_trait]
 impl Data for DataService {
     type CallStream = Pin<Box<dyn Stream<Item = Result<ResponseFrame, Status>> + Send>>;
 

@@ -168,7 +168,6 @@ impl DoctorService {
     }
 }
 
-#[tonic::async_trait]
 impl Doctor for DoctorService {
     async fn diagnose(&self, request: Request<DiagnoseRequest>) -> Result<Response<DiagnoseResponse>, Status> {
         let (method, action) = ("/yunbase.v1.Doctor/Diagnose", Action::ClusterView);

@@ -57,7 +57,6 @@ impl FileLinkService {
     }
 }
 
-#[tonic::async_trait]
 impl FileLinks for FileLinkService {
     async fn get_lasting_links(
         &self,

@@ -203,7 +203,6 @@ impl HistoryService {
     }
 }
 
-#[tonic::async_trait]
 impl History for HistoryService {
     async fn list_operations(
         &self,

@@ -302,7 +302,6 @@ fn described((holding, documents): (Holding, u64)) -> proto::ErasedCollection {
     }
 }
 
-#[tonic::async_trait]
 impl PersonalData for PersonalDataService {
     async fn export_user(
         &self,

@@ -36,7 +36,6 @@ impl SpaceService {
     }
 }
 
-#[tonic::async_trait]
 impl Space for SpaceService {
     async fn get_space(&self, request: Request<GetSpaceRequest>) -> Result<Response<GetSpaceResponse>, Status> {
         let (method, action) = ("/yunbase.v1.Space/GetSpace", Action::ClusterView);

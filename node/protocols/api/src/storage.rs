@@ -177,7 +177,6 @@ fn reported(report: &VerifyReport, is_final: bool) -> proto::VerifyFilesReport {
 
 type Answers<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
-#[tonic::async_trait]
 impl Storage for StorageService {
     async fn parameters(
         &self,

@@ -261,7 +261,6 @@ fn is_grpc(path: &str, headers: &HeaderMap) -> bool {
 
 struct PeerService(Arc<Tunnels>);
 
-#[tonic::async_trait]
 impl tunnels_server::Tunnels for PeerService {
     async fn step(&self, request: tonic::Request<TunnelStep>) -> Result<tonic::Response<TunnelReply>, Status> {
         let body = self.0.step(request.into_inner()).await;

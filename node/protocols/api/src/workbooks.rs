@@ -38,7 +38,6 @@ pub(crate) async fn key(files: &FileService, scope: &Scope, salt: String) -> Res
     }
 }
 
-#[tonic::async_trait]
 impl Workbooks for WorkbookService {
     async fn get_workbook_key(
         &self,

@@ -21,7 +21,6 @@ impl WorkersService {
     }
 }
 
-#[tonic::async_trait]
 impl Workers for WorkersService {
     async fn list_sharing(
         &self,

@@ -294,7 +294,6 @@ impl Execute for KeepsUpdate {
     }
 }
 
-#[tonic::async_trait]
 impl Trials for Service {
     async fn run_script(&self, request: Request<RunScriptRequest>) -> Result<Response<RunScriptResponse>, Status> {
         let message = request.get_ref();

@@ -118,7 +118,6 @@ pub fn peer_routes(alerts: Arc<Alerts>) -> Routes {
 
 struct PeerService(Arc<Alerts>);
 
-#[tonic::async_trait]
 impl Monitoring for PeerService {
     async fn report(&self, _: Request<Payload>) -> Result<Response<Payload>, Status> {
         Ok(Response::new(json_payload(&self.0.report())))

@@ -156,7 +156,6 @@ fn shown_session(session: records::SessionRecord) -> proto::Session {
     }
 }
 
-#[tonic::async_trait]
 impl AuthRpc for AuthService {
     async fn list_users(
         &self,

@@ -55,8 +55,7 @@ macro_rules! implement {
             })*)*
         }
 
-        $(#[tonic::async_trait]
-        impl $service for BackupService {
+        $(impl $service for BackupService {
             $(async fn $name(&self, request: Request<$module::$request>) -> Result<Response<$module::$response>, Status> {
                 let origin = self.authorize(&request, concat!(stringify!($service), "/", $method)).await?;
                 let mut act = act_of(request.get_ref());

@@ -10,7 +10,6 @@ use yunbase_server_proto::restores_server::Restores;
 use super::service::EVERY_S_MIN;
 use super::{BackupService, failed};
 
-#[tonic::async_trait]
 impl Restores for BackupService {
     async fn list_stored_backups(
         &self,

@@ -104,7 +104,6 @@ impl BackupService {
     }
 }
 
-#[tonic::async_trait]
 impl Backups for BackupService {
     async fn get_backup_schedule(
         &self,

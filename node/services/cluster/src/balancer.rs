@@ -42,7 +42,6 @@ const REST_MS: i64 = 10 * 60 * 1000;
 /// Reports this node's load to its peers.
 pub(crate) struct LoadService(pub(crate) Arc<Router>);
 
-#[tonic::async_trait]
 impl Loads for LoadService {
     async fn report(&self, _: Request<LoadRequest>) -> Result<Response<LoadReport>, Status> {
         let router = self.0.clone();

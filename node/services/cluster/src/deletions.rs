@@ -134,7 +134,6 @@ impl DeletionService {
     }
 }
 
-#[tonic::async_trait]
 impl Deletions for DeletionService {
     async fn list_dropped_collections(
         &self,

@@ -202,7 +202,6 @@ impl CheckService {
     }
 }
 
-#[tonic::async_trait]
 impl ReplicaChecks for CheckService {
     async fn checked(&self, request: Request<CheckedRequest>) -> Result<Response<CheckedResponse>, Status> {
         let checked = self.group(request.get_ref().group)?.database().checked();

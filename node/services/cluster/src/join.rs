@@ -116,7 +116,6 @@ impl MembershipService {
     }
 }
 
-#[tonic::async_trait]
 impl Membership for MembershipService {
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
         let from = request.remote_addr().map(|from| from.ip().to_string());

@@ -184,7 +184,6 @@ fn not_founded() -> Failure {
     Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
 }
 
-#[tonic::async_trait]
 impl JoinTokens for JoinTokenService {
     async fn create_join_token(
         &self,

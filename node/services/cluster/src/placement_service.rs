@@ -110,7 +110,6 @@ impl PlacementService {
     }
 }
 
-#[tonic::async_trait]
 impl Placement for PlacementService {
     async fn get_balance(&self, request: Request<proto::GetBalanceRequest>) -> Result<Response<Balance>, Status> {
         self.authorize(&request, "GetBalance", Action::ClusterView).await?;

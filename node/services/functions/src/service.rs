@@ -169,7 +169,6 @@ fn log_query(args: proto::FunctionLogsRequest, until_ms: i64) -> (LogQuery, usiz
 
 type Entries = Pin<Box<dyn Stream<Item = Result<proto::FunctionLogEntry, Status>> + Send>>;
 
-#[tonic::async_trait]
 impl Functions for FunctionService {
     async fn deploy(
         &self,

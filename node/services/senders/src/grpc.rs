@@ -59,7 +59,6 @@ impl Senders {
     }
 }
 
-#[tonic::async_trait]
 impl CodeSenders for Rpc {
     async fn set_code_sender(&self, request: Request<proto::SetCodeSenderRequest>) -> Reply<proto::CodeSender> {
         let env = &request.get_ref().env;

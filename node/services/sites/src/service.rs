@@ -70,7 +70,6 @@ fn info(site: Option<Site>, url: Option<String>) -> Option<proto::SiteInfo> {
     })
 }
 
-#[tonic::async_trait]
 impl sites_server::Sites for SiteService {
     async fn deploy(
         &self,
@@ -148,7 +147,6 @@ impl sites_server::Sites for SiteService {
     }
 }
 
-#[tonic::async_trait]
 impl SiteRollbacks for SiteService {
     async fn plan_site_rollback(
         &self,

@@ -118,7 +118,6 @@ impl Rpc {
     }
 }
 
-#[tonic::async_trait]
 impl UpstreamsRpc for Rpc {
     async fn set_service(&self, request: Request<proto::SetServiceRequest>) -> Reply<proto::OutsideService> {
         let proto::SetServiceRequest { env, service, dry_run } = request.get_ref();

@@ -169,7 +169,6 @@ impl From<Notice> for proto::PayNotice {
     }
 }
 
-#[tonic::async_trait]
 impl WechatRpc for Service {
     async fn verify_app_secret(
         &self,

@@ -69,7 +69,6 @@ pub fn serve_peers(routes: Routes, recorder: Arc<Recorder>, map: SharedMap) -> R
 
 struct PeerService(Arc<Recorder>);
 
-#[tonic::async_trait]
 impl Spans for PeerService {
     async fn find(&self, request: Request<SpansRequest>) -> Result<Response<SpansResponse>, Status> {
         let (traces, query) = (&self.0.traces, request.get_ref());

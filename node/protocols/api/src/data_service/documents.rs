@@ -152,7 +152,6 @@ fn response_bytes(response: &DocumentsResponse) -> usize {
     prost::Message::encoded_len(response)
 }
 
-#[tonic::async_trait]
 impl Documents for DataService {
     type CallStream = Pin<Box<dyn Stream<Item = Result<DocumentsResponseFrame, Status>> + Send>>;
 

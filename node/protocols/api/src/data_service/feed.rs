@@ -36,7 +36,6 @@ impl DataService {
     }
 }
 
-#[tonic::async_trait]
 impl feed_server::Feed for DataService {
     type ReadStream = FeedEvents;
 

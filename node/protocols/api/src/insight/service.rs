@@ -107,7 +107,6 @@ fn limit(requested: u32, usual: usize, most: usize) -> usize {
     }
 }
 
-#[tonic::async_trait]
 impl QueryAdvice for InsightService {
     async fn list_advised_queries(
         &self,
@@ -119,7 +118,6 @@ impl QueryAdvice for InsightService {
     }
 }
 
-#[tonic::async_trait]
 impl Insight for InsightService {
     async fn series(&self, request: Request<proto::SeriesRequest>) -> Result<Response<proto::SeriesResponse>, Status> {
         let env = &request.get_ref().env;

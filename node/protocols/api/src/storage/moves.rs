@@ -22,7 +22,6 @@ impl StorageService {
     }
 }
 
-#[tonic::async_trait]
 impl FileMoves for MoveService {
     async fn move_file(&self, request: Request<MoveFileRequest>) -> Result<Response<MoveFileResponse>, Status> {
         let (method, env) = ("/yunbase.v1.FileMoves/MoveFile", &request.get_ref().env);

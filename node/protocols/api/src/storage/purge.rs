@@ -33,7 +33,6 @@ impl StorageService {
     }
 }
 
-#[tonic::async_trait]
 impl FilePurge for PurgeService {
     async fn purge_files(&self, request: Request<PurgeFilesRequest>) -> Result<Response<PurgeFilesResponse>, Status> {
         let (method, env) = ("/yunbase.v1.FilePurge/PurgeFiles", &request.get_ref().env);

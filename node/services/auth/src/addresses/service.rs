@@ -54,7 +54,6 @@ impl Rpc {
     }
 }
 
-#[tonic::async_trait]
 impl UserAddresses for Rpc {
     async fn list_user_addresses(&self, request: Request<proto::ListUserAddressesRequest>) -> Reply {
         let asked = request.get_ref();

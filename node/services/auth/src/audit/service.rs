@@ -68,7 +68,6 @@ fn shown(record: AuditRecord) -> proto::AuditEntry {
     }
 }
 
-#[tonic::async_trait]
 impl AuditRpc for AuditService {
     async fn read_audit(
         &self,

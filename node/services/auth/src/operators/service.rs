@@ -166,7 +166,6 @@ fn grants(roles: Vec<proto::Role>) -> Result<Vec<Grant>, Status> {
     roles.into_iter().map(grant).collect()
 }
 
-#[tonic::async_trait]
 impl OperatorsRpc for OperatorsService {
     async fn sign_in(&self, request: Request<proto::SignInRequest>) -> Result<Response<proto::SignInResponse>, Status> {
         let (origin, address) = (stranger(&request), address_of(&request));

@@ -32,7 +32,6 @@ fn shown(scope: &Scope, session: &SessionRecord) -> proto::PublishableKey {
     proto::PublishableKey { key: format!("{}_{}", session.id, scope.env), created_at_ms: session.created_at_ms }
 }
 
-#[tonic::async_trait]
 impl PublishableKeys for Rpc {
     async fn create_publishable_key(
         &self,

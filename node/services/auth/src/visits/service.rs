@@ -28,7 +28,6 @@ pub fn grpc_routes(auth: Arc<Auth>, authenticator: Authenticator) -> axum::Route
     routes.into_axum_router().reset_fallback()
 }
 
-#[tonic::async_trait]
 impl Visits for Rpc {
     async fn get_last_visits(
         &self,

@@ -113,7 +113,6 @@ impl Service {
     }
 }
 
-#[tonic::async_trait]
 impl BackupFolder for Service {
     async fn list(&self, _: Request<Encoded>) -> Result<Response<Encoded>, Status> {
         let (repository, _) = self.open().await?;

@@ -42,7 +42,6 @@ impl Interceptor for Fence {
 
 pub(crate) struct AddressService(pub(crate) Arc<Addresses>);
 
-#[tonic::async_trait]
 impl addresses_server::Addresses for AddressService {
     async fn identify(&self, _: Request<IdentifyRequest>) -> Result<Response<IdentifyResponse>, Status> {
         Ok(Response::new(IdentifyResponse { process: self.0.process.clone() }))

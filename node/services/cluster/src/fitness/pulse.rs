@@ -73,7 +73,6 @@ impl Pulses {
     }
 }
 
-#[tonic::async_trait]
 impl Pulse for Pulses {
     async fn exchange(&self, request: Request<Vitals>) -> Result<Response<Vitals>, Status> {
         let vitals = request.into_inner();

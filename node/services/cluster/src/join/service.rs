@@ -109,7 +109,6 @@ impl JoiningService {
     }
 }
 
-#[tonic::async_trait]
 impl Joining for JoiningService {
     async fn invite(&self, request: Request<InviteRequest>) -> Result<Response<InviteResponse>, Status> {
         let caller = request.peer_certs().and_then(|chain| node_of(chain.first()?));

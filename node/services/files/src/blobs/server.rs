@@ -59,7 +59,6 @@ impl ChunkService {
 /// Reports this node's activity to other nodes.
 pub struct ActivityService(Arc<collect::Collector>);
 
-#[tonic::async_trait]
 impl ChunkActivity for ActivityService {
     async fn report(&self, request: Request<ChunkActivityRequest>) -> Result<Response<ChunkActivityReport>, Status> {
         let collector = &self.0;
@@ -81,7 +80,6 @@ fn refused(error: HolderError) -> Status {
     }
 }
 
-#[tonic::async_trait]
 impl Chunks for ChunkService {
     type GetStream = Pin<Box<dyn Stream<Item = Result<GetResponse, Status>> + Send>>;
 

@@ -17,7 +17,6 @@ pub(crate) struct DeadLetterService {
     pub(crate) authenticator: Authenticator,
 }
 
-#[tonic::async_trait]
 impl dead_letters_server::DeadLetters for DeadLetterService {
     async fn list_dead_letters(
         &self,

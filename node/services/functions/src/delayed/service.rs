@@ -36,7 +36,6 @@ fn shown(outcome: Outcome) -> ScheduledRun {
     }
 }
 
-#[tonic::async_trait]
 impl DelayedCalls for ScheduleService {
     async fn list_delayed_calls(
         &self,
@@ -82,7 +81,6 @@ impl DelayedCalls for ScheduleService {
     }
 }
 
-#[tonic::async_trait]
 impl Timers for ScheduleService {
     async fn run_timer(&self, request: Request<RunTimerRequest>) -> Result<Response<ScheduledRun>, Status> {
         let args = request.get_ref();

@@ -36,7 +36,6 @@ struct RollbackService {
     authenticator: Authenticator,
 }
 
-#[tonic::async_trait]
 impl FunctionRollbacks for RollbackService {
     async fn plan_function_rollback(
         &self,

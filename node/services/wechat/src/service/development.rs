@@ -44,7 +44,6 @@ impl Service {
     }
 }
 
-#[tonic::async_trait]
 impl TestMerchant for Service {
     async fn list_test_orders(&self, request: Request<PayPageRequest>) -> Reply<proto::ListTestOrdersResponse> {
         let PayPageRequest { env, after, limit } = request.get_ref();
@@ -68,7 +67,6 @@ impl TestMerchant for Service {
     }
 }
 
-#[tonic::async_trait]
 impl Outbox for Service {
     async fn list_outbox(&self, request: Request<PayPageRequest>) -> Reply<proto::ListOutboxResponse> {
         let PayPageRequest { env, after, limit } = request.get_ref();

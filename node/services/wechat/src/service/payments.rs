@@ -51,7 +51,6 @@ impl From<Lookup> for proto::PayOrder {
     }
 }
 
-#[tonic::async_trait]
 impl Payments for Service {
     async fn get_pay_status(&self, request: Request<proto::GetPayStatusRequest>) -> Reply<proto::PayStatus> {
         let env = &request.get_ref().env;

@@ -22,7 +22,6 @@ impl From<PushApp> for proto::PushApp {
     }
 }
 
-#[tonic::async_trait]
 impl MessagePush for Service {
     async fn set_push_app(&self, request: Request<proto::SetPushAppRequest>) -> Reply<proto::SetPushAppResponse> {
         let env = &request.get_ref().env;

@@ -35,7 +35,6 @@ fn full(method: &str) -> String {
     format!("/yunbase.v1.WechatSignIn/{method}")
 }
 
-#[tonic::async_trait]
 impl WechatSignIn for Rpc {
     async fn get_wechat_sign_in_offer(
         &self,
