@@ -56,7 +56,7 @@ use_prebuilt_rocksdb() {
 # shellcheck disable=SC2120 # deploy/lib/cross names a target.
 use_static_rocksdb() {
   local key
-  key=$(cat "$root/deploy/lib/build-rocksdb" - <<<"$* ${CXX:-} ${CXXFLAGS:-}" | sha256sum | cut -c1-12)
+  key=$(cat "$root/deploy/lib/build-rocksdb" - <<<"$* ${CXX:-} ${CXXFLAGS:-} ${ROCKSDB_PROFILE:-}" | sha256sum | cut -c1-12)
   export ROCKSDB_STATIC=1 ROCKSDB_LIB_DIR
   ROCKSDB_LIB_DIR=$cache/rocksdb/static-$(rocksdb_version)-$key
   [[ -e $ROCKSDB_LIB_DIR/librocksdb.a ]] && return
@@ -88,8 +88,10 @@ run_cargo() (
     unset RUSTC_WORKSPACE_WRAPPER
     [[ ${ROCKSDB_LIB_DIR:-} ]] || use_static_rocksdb
   else
-    [[ ${ROCKSDB_LIB_DIR:-} ]] || use_prebuilt_rocksdb || use_static_rocksdb
+    [[ ${ROCKSDB_LIB_DIR:-} ]] || use_prebuilt_rocksdb || ROCKSDB_PROFILE=debug use_static_rocksdb
   fi
+  # With huge pages for its allocator, rustc is about 7% faster.
+  export MALLOC_CONF=${MALLOC_CONF:-thp:always,metadata_thp:always}
   # A process that outlives its test must not keep the lock.
   [[ ! ${build_lock:-} ]] || exec {build_lock}>&-
   # Tests that rewrite a generated file find the clone in YUNBASE_CLONE.
