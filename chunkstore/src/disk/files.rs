@@ -161,7 +161,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("disk");
         let shared = IndexShared::default();
-        assert_matches!(FileDisk::open(&path, shared.clone()), Err(MarkerError::Missing { .. }));
+        assert_matches!(FileDisk::open(&path, shared.clone()).err(), Some(MarkerError::Missing { .. }));
         let marker = Marker { disk: DiskId([1; 16]) };
         marker.write(&path).unwrap();
         let disk = FileDisk::open(&path, shared).unwrap();

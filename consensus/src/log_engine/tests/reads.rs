@@ -1,7 +1,5 @@
 //! Reads from memory, from disk and across the boundary, within their limits.
 
-use std::assert_matches;
-
 use futures::StreamExt;
 use openraft::RaftLogReader;
 use openraft::storage::RaftLogStorage;
@@ -75,11 +73,11 @@ async fn a_truncation_makes_a_planned_read_stale() {
     append(&mut log, 1, 0..10).await;
     let plan = log.group.plan_read(2, 10, usize::MAX).unwrap();
     let old: Vec<Entry> = (2..10).map(|index| entry(1, index, 16)).collect();
-    assert_matches!(log.group.check_read(&plan, old.clone(), false), Ok(Checked::Valid(entries)) if entries == old);
+    assert!(matches!(log.group.check_read(&plan, old.clone(), false), Ok(Checked::Valid(entries)) if entries == old));
     // A purge only takes entries from the front.
     log.purge(log_id(1, 4)).await.unwrap();
     let kept = old[3..].to_vec();
-    assert_matches!(log.group.check_read(&plan, kept.clone(), false), Ok(Checked::Valid(entries)) if entries == kept);
+    assert!(matches!(log.group.check_read(&plan, kept.clone(), false), Ok(Checked::Valid(entries)) if entries == kept));
     // A hole is never handed out.
     let mut holed = kept.clone();
     holed.remove(2);
@@ -88,7 +86,7 @@ async fn a_truncation_makes_a_planned_read_stale() {
     assert!(log.group.check_read(&plan, kept[..3].to_vec(), false).is_err());
     log.truncate_after(Some(log_id(1, 6))).await.unwrap();
     append(&mut log, 2, [7, 8]).await;
-    assert_matches!(log.group.check_read(&plan, kept, false), Ok(Checked::Stale));
+    assert!(matches!(log.group.check_read(&plan, kept, false), Ok(Checked::Stale)));
     let read = log.try_get_log_entries(5..).await.unwrap();
     let terms: Vec<_> = read.iter().map(|e| (e.log_id.leader_id.term, e.log_id.index)).collect();
     assert_eq!(terms, [(1, 5), (1, 6), (2, 7), (2, 8)]);
