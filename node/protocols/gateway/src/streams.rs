@@ -104,7 +104,7 @@ pub(crate) struct Stream {
     pub(crate) target: String,
     /// The beginning of the client's path that `target` lacks.
     pub(crate) prefix: String,
-    /// Whether `Authorization` must not reach the server, because it holds a key or names another user.
+    /// Whether `Authorization` must not reach the server, because it is only for the node or names another user.
     pub(crate) hides_authorization: bool,
 }
 
@@ -158,7 +158,7 @@ pub(crate) async fn admit(
         qualifier: head::text(&parts.headers, "x-qualifier").map(str::to_owned),
         ..verified.into_call(state, Source::Call, address_of(parts))?
     };
-    let hides_authorization = is_key_in_authorization(parts)
+    let hides_authorization = is_only_for_node(server, parts)
         || bearer::has_secret(state, parts)
         || names_another_user(state, parts, &call).await?;
     Ok(Stream {
@@ -172,10 +172,13 @@ pub(crate) async fn admit(
     })
 }
 
-/// Whether the node has taken a key or a signature from `Authorization`. A user's token stays there, for servers that decode it.
-fn is_key_in_authorization(parts: &Parts) -> bool {
+/// Whether `Authorization` has credentials that are only for the node. A user's token also goes to a function, which may decode it,
+/// but never to a server outside the cluster.
+fn is_only_for_node(server: Server, parts: &Parts) -> bool {
     let token = head::text(&parts.headers, "authorization").and_then(|value| value.strip_prefix("Bearer "));
-    !parts.headers.contains_key(CREDENTIALS) && !token.map(str::trim).is_some_and(bearer::is_access_token)
+    let is_for_function =
+        matches!(server, Server::Function) && token.map(str::trim).is_some_and(bearer::is_access_token);
+    !parts.headers.contains_key(CREDENTIALS) && !is_for_function
 }
 
 async fn identify(state: &GatewayState, parts: &Parts, body: &[u8], trace: &mut Trace) -> Result<Identity, Failure> {

@@ -107,12 +107,12 @@ test('a server that decodes Authorization finds no other user there, and an app 
   const other = await signedIn();
   const [own, victim] = [claimsOf(user.token), claimsOf(other.token)];
   assert.notEqual(own.sub, victim.sub);
-  const forged = [{ sub: victim.sub }, { uid: ` ${victim.sub}` }, { sub: own.sub, provider_sub: victim.openid }, { sub: 'nobody', provider_sub: 'o-unknown' }];
+  const forged = [{ sub: victim.sub }, { sub: [victim.sub] }, { uid: ` ${victim.sub}` }, { sub: own.sub, provider_sub: victim.openid }, { sub: 'nobody', provider_sub: 'o-unknown' }];
   const ofApp = [{ sub: 'customer-77', role: 'staff' }, { sub: 77 }, { sub: own.sub, openid: own.openid }];
   for (const route of ['/v1/functions/echo/a?webfn=true', '/v1/cloudrun/orders/a', `/http/${env}/closed/a`]) {
     const seen = async (headers) => (await request(urls[0] + route, { headers })).json.headers.authorization;
     const beside = (authorization) => seen({ authorization, 'x-yunbase-authorization': `Bearer ${user.token}` });
-    assert.equal(await seen(bearer()), `Bearer ${user.token}`, route);
+    assert.equal(await seen(bearer()), route.includes('cloudrun') ? undefined : `Bearer ${user.token}`, route);
     for (const value of [...forged.map(unsigned), `Bearer ${other.token}`]) assert.equal(await beside(value), undefined, `${route} ${value}`);
     assert.equal(await seen({ authorization: [`Bearer ${user.token}`, unsigned(forged[0])] }), undefined, route);
     for (const value of ofApp.map(unsigned)) assert.equal(await beside(value), value, route);

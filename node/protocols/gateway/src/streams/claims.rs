@@ -86,6 +86,8 @@ fn claims_of(authorization: &[u8]) -> HashMap<String, String> {
 
 /// A string without the white space that JavaScript trims, or a number in its shortest form.
 fn text_of(json: &str) -> Option<String> {
+    // JavaScript converts an array with one element to the text of that element.
+    let json = json.trim_matches(|c: char| matches!(c, '[' | ']') || c.is_whitespace());
     match serde_json::from_str::<String>(json) {
         Ok(text) => Some(text.trim_matches(|c: char| c.is_whitespace() || c == '\u{feff}').to_owned()),
         Err(_) => json.parse::<f64>().ok().map(|number| number.to_string()),
@@ -110,6 +112,7 @@ mod tests {
             br#" {"sub" : "\ufeff 42\n"} "#,
             br#"{"sub":"own","s\u0075b":"42"}"#,
             br#"{"sub":4.2e1}"#,
+            br#"{"sub":[ ["42"] ]}"#,
             br#"{"\ud800":"\ud800","n":1e999,"sub":"42"}"#,
             b"{\"a\":\"\xff\xff\xfe???>>>\",\"sub\":\"42\"}",
             deep.as_bytes(),
