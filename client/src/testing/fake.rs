@@ -15,6 +15,7 @@ use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::{ReceiverStream, TcpListenerStream};
+use tonic::service::Routes;
 use tonic::{Request as Call, Response as Reply, Status, Streaming};
 
 use crate::auth::{Authorization, CALL_METHOD};
@@ -111,13 +112,19 @@ pub struct Fake {
     shared: Arc<Shared>,
     addresses: Vec<SocketAddr>,
     stops: Vec<watch::Sender<bool>>,
+    other_services: Routes,
 }
 
 impl Fake {
     /// Starts `endpoints` endpoints over one empty store.
     pub async fn start(endpoints: usize) -> Self {
+        Self::start_with(endpoints, Routes::default()).await
+    }
+
+    /// Like [`Self::start`], and each endpoint also serves `other_services`.
+    pub async fn start_with(endpoints: usize, other_services: Routes) -> Self {
         let shared = Arc::new(Shared::default());
-        let mut fake = Self { shared, addresses: Vec::new(), stops: Vec::new() };
+        let mut fake = Self { shared, addresses: Vec::new(), stops: Vec::new(), other_services };
         for endpoint in 0..endpoints {
             let listener = TcpListener::bind("127.0.0.1:0").await.expect("a loopback port is free");
             fake.addresses.push(listener.local_addr().expect("a bound socket has an address"));
@@ -134,6 +141,7 @@ impl Fake {
         let incoming = TcpListenerStream::new(listener).map(|socket| socket.inspect(|s| drop(s.set_nodelay(true))));
         let server = tonic::transport::Server::builder()
             .initial_stream_window_size(crate::limits::WINDOW_BYTES)
+            .add_routes(self.other_services.clone())
             .add_service(DataServer::new(service).max_decoding_message_size(crate::limits::MESSAGE_BYTES_MAX))
             .add_service(
                 StorageServer::new(files::Service::new(self.shared.clone()))

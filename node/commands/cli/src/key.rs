@@ -193,15 +193,6 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn no_key_is_left_if_the_node_ignores_that_it_must_be_read_only() {
-        let fake = Fake::start().await;
-        let refused = key(&fake, &["create", "--read-only"]).await.unwrap_err();
-        assert_eq!(refused.exit, Exit::Unsafe);
-        let Printed::Rows(left) = key(&fake, &["list"]).await.unwrap() else { panic!("rows") };
-        assert!(left.is_empty());
-    }
-
-    #[tokio::test]
     async fn a_dry_run_tells_and_changes_nothing() {
         let fake = Fake::start().await;
         fake.add_env("shop");

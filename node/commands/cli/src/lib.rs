@@ -63,6 +63,8 @@ pub mod storage;
 pub mod target;
 mod terminal;
 pub mod trace;
+#[cfg(test)]
+mod transfer_fake;
 pub mod trials;
 mod triggers;
 pub mod upstreams;

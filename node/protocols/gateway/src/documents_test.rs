@@ -220,6 +220,7 @@ async fn a_write_is_refused_if_only_an_empty_alternative_makes_it_match_everythi
     for (query, is_refused) in [
         (optional.clone(), true),
         (json!({"$and": [{}, optional]}), true),
+        (json!({"$and": [{}, {}]}), true),
         (json!({"$or": [{"a": 1}, optional]}), true),
         (json!({"$or": [{"$and": [{}, {}]}, {"no": 9}]}), true),
         (json!({"$and": [{"owner": "a"}, optional]}), true),
@@ -241,15 +242,5 @@ async fn a_write_is_refused_if_only_an_empty_alternative_makes_it_match_everythi
             let code = (is_refused && is_write).then_some("INVALID_PARAM");
             assert_eq!(answer["code"].as_str(), code, "{action} {query}: {answer}");
         }
-    }
-}
-
-#[tokio::test]
-async fn a_removal_whose_optional_filters_are_all_absent_is_refused() {
-    let node = node();
-    for (action, code) in [("modifyDocument", None), ("removeDocument", Some("INVALID_PARAM"))] {
-        let body = json!({"action": format!("database.{action}"), "collectionName": "c", "query": {"$and": [{}, {}]}, "multi": true, "data": {"$set": {"a": 1}}});
-        let answer = act(&node, body).await;
-        assert_eq!(answer["code"].as_str(), code, "{action}");
     }
 }

@@ -5,6 +5,7 @@ use clap::Parser;
 use yunbase_client::testing::fake::{Fake, Fault, SECRET_ID, SECRET_KEY};
 
 use super::*;
+use crate::transfer_fake;
 
 #[derive(Parser)]
 struct Cli {
@@ -30,7 +31,7 @@ async fn db(folder: &tempfile::TempDir, words: &[&str]) -> Result<(), CliError> 
 
 #[tokio::test]
 async fn documents_live_and_die_from_the_shell() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let folder = folder(&fake);
     let db = async |words: &[&str]| db(&folder, words).await;
     db(&["collection", "create", "c"]).await.unwrap();
@@ -62,7 +63,7 @@ async fn documents_live_and_die_from_the_shell() {
 
 #[tokio::test]
 async fn a_dry_run_changes_nothing() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let folder = folder(&fake);
     db(&folder, &["collection", "create", "c"]).await.unwrap();
     db(&folder, &["insert", "c", r#"{"_id":"a"}"#]).await.unwrap();
@@ -82,7 +83,7 @@ async fn a_dry_run_changes_nothing() {
 
 #[tokio::test]
 async fn a_bulk_write_that_is_cut_off_says_that_it_may_be_partial() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let client = fake.builder().retry_if(|_, _| false).connect().await.unwrap();
     client.create_collection("c").await.unwrap();
     fake.fault_next(0, [Fault::CutAfter]);
@@ -94,7 +95,7 @@ async fn a_bulk_write_that_is_cut_off_says_that_it_may_be_partial() {
 
 #[tokio::test]
 async fn waiting_for_an_index_ends_with_its_build() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let folder = folder(&fake);
     let db = async |words: &[&str]| db(&folder, words).await;
     db(&["collection", "create", "c"]).await.unwrap();
@@ -117,7 +118,7 @@ async fn waiting_for_an_index_ends_with_its_build() {
 
 #[tokio::test]
 async fn exits_tell_what_went_wrong() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let folder = folder(&fake);
     let exit = async |words: &[&str]| db(&folder, words).await.unwrap_err().exit;
     assert_eq!(exit(&["count", "nowhere"]).await, Exit::NotFound);
@@ -137,7 +138,7 @@ async fn exits_tell_what_went_wrong() {
 
 #[tokio::test]
 async fn an_export_can_be_imported_again() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let folder = folder(&fake);
     db(&folder, &["collection", "create", "c"]).await.unwrap();
     let documents: Vec<String> = (0..250).map(|n| format!(r#"{{"_id":"{n:03}","n":{n}}}"#)).collect();

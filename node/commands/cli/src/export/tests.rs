@@ -7,6 +7,7 @@ use yunbase_client::testing::fake::{Fake, Fault};
 use super::*;
 use crate::environment::Environment;
 use crate::import::ImportArgs;
+use crate::transfer_fake;
 
 #[derive(Parser)]
 struct Cli {
@@ -45,7 +46,7 @@ async fn filled(fake: &Fake, count: u32) -> Client {
 
 #[tokio::test]
 async fn the_name_of_the_file_tells_the_form() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let client = filled(&fake, 2100).await;
     let folder = tempfile::tempdir().unwrap();
     for (name, bytes_min) in
@@ -70,7 +71,7 @@ async fn the_name_of_the_file_tells_the_form() {
 
 #[tokio::test]
 async fn an_interrupted_export_goes_on_and_is_the_same() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let client = client(&fake).await;
     client.create_collection("c").await.unwrap();
     // Large enough that checkpoints are written on the way.
@@ -118,7 +119,7 @@ async fn an_interrupted_export_goes_on_and_is_the_same() {
 
 #[tokio::test]
 async fn a_dump_goes_back_in() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let source = filled(&fake, 700).await;
     source.create_collection("empty").await.unwrap();
     let folder = tempfile::tempdir().unwrap();
@@ -131,7 +132,7 @@ async fn a_dump_goes_back_in() {
         let done = export(&fake, &source, &words).await.unwrap().unwrap();
         assert_eq!((&done["documents"], &done["collections"]), (&json!(700), &json!(2)));
         assert!(dump.join("demo/c.metadata.json").is_file());
-        let other = Fake::start(1).await;
+        let other = transfer_fake::start().await;
         let words = ["import", "--dump", dump.to_str().unwrap()];
         let import = ImportCli::try_parse_from(words).unwrap().import;
         let report = import.run(&Environment::of_fake(&other), false).await.unwrap();
@@ -144,7 +145,7 @@ async fn a_dump_goes_back_in() {
 
 #[tokio::test]
 async fn a_dry_run_and_what_is_missing_write_nothing() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let client = filled(&fake, 10).await;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("f.jsonl");
@@ -172,7 +173,7 @@ fn an_unsupported_extension_needs_an_explicit_format() {
 
 #[tokio::test]
 async fn a_dump_refuses_collections_that_would_share_a_file() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let client = filled(&fake, 1).await;
     client.create_collection("C").await.unwrap();
     let folder = tempfile::tempdir().unwrap();

@@ -6,6 +6,7 @@ use yunbase_client::testing::fake::{Fake, Fault};
 use yunbase_transfer::read::{Input, inspect_for};
 
 use super::*;
+use crate::transfer_fake;
 
 #[derive(Parser)]
 struct Cli {
@@ -31,7 +32,7 @@ fn lines(range: std::ops::Range<u32>) -> String {
 
 #[tokio::test]
 async fn many_rows_arrive_in_batches() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let array = format!("[{}]", lines(0..2300).trim_end().replace('\n', ",\n"));
     let report = import(&fake, &array, &[]).await.unwrap();
     assert_eq!((report.rows, report.written, report.rejected), (2300, 2300, 0));
@@ -42,7 +43,7 @@ async fn many_rows_arrive_in_batches() {
 
 #[tokio::test]
 async fn bad_rows_are_set_aside_with_reasons() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let folder = tempfile::tempdir().unwrap();
     let rejects = folder.path().join("rejects.jsonl");
     let text = "{\"_id\":1}\nnonsense\n{\"_id\":2}\n{\"_id\":1}\n";
@@ -57,7 +58,7 @@ async fn bad_rows_are_set_aside_with_reasons() {
 
 #[tokio::test]
 async fn conflicts_are_rejected_skipped_or_replaced() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     import(&fake, "{\"_id\":1,\"v\":\"old\"}\n", &[]).await.unwrap();
     let text = "{\"_id\":1,\"v\":\"new\"}\n{\"_id\":2,\"v\":\"new\"}\n";
     let report = import(&fake, text, &["--conflict", "skip"]).await.unwrap();
@@ -80,7 +81,7 @@ async fn conflicts_are_rejected_skipped_or_replaced() {
 /// Rows with an `_id` that occurs several times are written in the order of the file.
 #[tokio::test]
 async fn of_equal_ids_the_last_row_stays_where_rows_replace() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let text: String = (0..2500).map(|n| format!("{{\"_id\":{},\"n\":{n}}}\n", n % 7)).collect();
     let report = import(&fake, &text, &["--conflict", "replace"]).await.unwrap();
     assert_eq!((report.written, report.rejected), (2500, 0));
@@ -93,7 +94,7 @@ async fn of_equal_ids_the_last_row_stays_where_rows_replace() {
 /// Most rows of a file that was imported before are known: they are looked up together, not one by one.
 #[tokio::test]
 async fn known_rows_cost_no_request_each() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     import(&fake, &lines(0..2000), &[]).await.unwrap();
     let before = fake.seen().len();
     let report = import(&fake, &lines(0..3000), &["--conflict", "skip"]).await.unwrap();
@@ -104,7 +105,7 @@ async fn known_rows_cost_no_request_each() {
 
 #[tokio::test]
 async fn limit_and_dry_run_are_kept() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     assert_eq!(import(&fake, &lines(0..50), &["--limit", "7"]).await.unwrap().written, 7);
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("rows.jsonl");
@@ -121,7 +122,7 @@ async fn limit_and_dry_run_are_kept() {
     let report = foreseen(&["--conflict", "merge"]).await;
     assert_eq!(report.would_write, 10);
     assert_eq!(fake.store().documents("c").len(), 7);
-    let empty = Fake::start(1).await;
+    let empty = transfer_fake::start().await;
     let report = args(&file, &[]).run(&Environment::of_fake(&empty), true).await.unwrap();
     assert_eq!(report.would_write, 10);
     assert!(empty.store().collections().is_empty());
@@ -135,7 +136,7 @@ fn dump_args(dump: &Path, flags: &[&str]) -> ImportArgs {
 /// A folder of two collections, whose second file breaks off the first time.
 #[tokio::test]
 async fn an_interrupted_dump_goes_on_with_the_file_it_was_in() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let folder = tempfile::tempdir().unwrap();
     let dump = folder.path().join("dump");
     std::fs::create_dir_all(dump.join("shop")).unwrap();
@@ -169,7 +170,7 @@ async fn an_interrupted_dump_goes_on_with_the_file_it_was_in() {
 /// An import that breaks in the middle, is started again, and stores each row once, also rows without `_id`.
 #[tokio::test]
 async fn an_interrupted_import_goes_on() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("rows.jsonl");
     let checkpoint = folder.path().join("progress.json");
@@ -193,7 +194,7 @@ async fn an_interrupted_import_goes_on() {
 
 #[tokio::test]
 async fn a_refused_file_creates_no_collection() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let text = format!("a,b\n{}3,\"open\n", "1,2\n".repeat(3000));
     let error = import(&fake, &text, &[]).await.unwrap_err();
     assert_eq!(error.exit, Exit::Failed);
@@ -204,7 +205,7 @@ async fn a_refused_file_creates_no_collection() {
 /// The released version counts the byte order mark, and ends a row between CR and LF.
 #[tokio::test]
 async fn a_checkpoint_of_the_released_version_resumes_unless_the_reading_differs() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     let folder = tempfile::tempdir().unwrap();
     let (file, checkpoint) = (folder.path().join("a.csv"), folder.path().join("progress"));
     let done = "\u{feff}_id,n\r\na,1\r";
@@ -255,7 +256,7 @@ async fn an_interrupted_archive_goes_on() {
     let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
     gzip.write_all(&archive()).unwrap();
     for (name, bytes) in [("plain", archive()), ("gzip", gzip.finish().unwrap())] {
-        let fake = Fake::start(1).await;
+        let fake = transfer_fake::start().await;
         let folder = tempfile::tempdir().unwrap();
         let dump = folder.path().join(name);
         std::fs::write(&dump, bytes).unwrap();
@@ -286,7 +287,7 @@ async fn a_table_keeps_the_types_of_the_collection_in_every_conflict_mode() {
     let row = |id: &str, price: &str| format!("{id},{price},5,TRUE,\"[\"\"x\"\"]\"\n");
     let table = |price| format!("_id,price,stock,on,pics\n{}{}", row("a", "13"), row("b", price));
     for (mode, price) in [("merge", 13.0), ("replace", 13.0), ("skip", 12.5), ("fail", 12.5)] {
-        let (fake, mut flags) = (Fake::start(1).await, vec!["--conflict", mode]);
+        let (fake, mut flags) = (transfer_fake::start().await, vec!["--conflict", mode]);
         flags.extend(["merge", "replace"].contains(&mode).then_some("--ignore-base"));
         let stored = r#"{"_id":"a","price":12.5,"stock":5,"on":true,"pics":["x"]}"#;
         import(&fake, stored, &[]).await.unwrap();
@@ -301,7 +302,7 @@ async fn a_table_keeps_the_types_of_the_collection_in_every_conflict_mode() {
 #[tokio::test]
 async fn a_resumed_table_is_read_as_in_its_first_run() {
     for (is_empty, last) in [(true, doc! {"_id": "c", "n": "3"}), (false, doc! {"_id": "c", "n": 3})] {
-        let (fake, folder) = (Fake::start(1).await, tempfile::tempdir().unwrap());
+        let (fake, folder) = (transfer_fake::start().await, tempfile::tempdir().unwrap());
         if !is_empty {
             import(&fake, r#"{"_id":"a","n":1}"#, &[]).await.unwrap();
         }
@@ -321,7 +322,7 @@ fn teas(stock: i32) -> String {
 
 #[tokio::test]
 async fn a_table_without_a_base_changes_documents_only_on_request() {
-    let fake = Fake::start(1).await;
+    let fake = transfer_fake::start().await;
     import(&fake, &teas(66), &[]).await.unwrap();
     let before = fake.store().documents("c");
     let table = "_id,name,stock\nd,new,1\na,tea,66\nb,tea,70\nb,tea,70\n";
@@ -336,7 +337,7 @@ async fn a_table_without_a_base_changes_documents_only_on_request() {
 #[tokio::test]
 async fn a_sale_during_an_import_that_ignores_the_base_drops_no_row() {
     for conflict in [Conflict::Merge, Conflict::Replace] {
-        let fake = Fake::start(1).await;
+        let fake = transfer_fake::start().await;
         import(&fake, &teas(50), &[]).await.unwrap();
         let target = Environment::of_fake(&fake);
         let client = target.connect().await.unwrap();

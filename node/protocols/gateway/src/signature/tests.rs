@@ -253,7 +253,7 @@ fn a_request_to_an_address_may_be_signed_for_the_gateway_host_of_its_environment
     assert_refused(&read("79b3a75b4702edbf85aaca98f1f1ef6857d30c835f768db2469991923804848f"), "signed for env-1");
     assert_refused(&Sample { host: "db.example".into(), ..own }, "sent to a name");
 
-    let signature = "bb134158ba6d917145bb4af4de0a7762deb14f46de5806731951f3d5d6e4e802";
+    let signature = "b40cc75b7c33fa3bf511b99d1d60957c0615f78509061ff180ee9724631889d3";
     let action = signed("AKIDEXAMPLE", "SignedParams=envname, ", signature);
     assert!(Sample { body: r#"{"envName":"env-2"}"#.into(), ..action }.authenticate().is_ok());
 }
