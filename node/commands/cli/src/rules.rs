@@ -15,7 +15,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_client::proto::RecentDenialsRequest;
 use yunbase_client::{Client, Collection};
 use yunbase_rules::access::{AFTER_UPDATE, Permission};
-use yunbase_rules::trial::{Part, Trial, explain, test};
+use yunbase_rules::trial::{Part, Trial, explain, test, updated};
 use yunbase_rules::{Action, Documents, Principal, Rules};
 
 use crate::ejson;
@@ -122,7 +122,7 @@ struct TrialArgs {
     /// The document before the request, as Extended JSON
     #[arg(long)]
     before: Option<String>,
-    /// The document after the request, as Extended JSON
+    /// The document after the request, as Extended JSON [default for update: --before with the fields of --data]
     #[arg(long)]
     after: Option<String>,
     /// `request.data` [default: the document after the request]
@@ -308,7 +308,7 @@ impl TrialArgs {
         let now_ms = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .map_or(0, |elapsed| i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX));
-        Ok(Attempt {
+        let mut attempt = Attempt {
             rules,
             user: EndUser {
                 uid: self.uid.clone().unwrap_or_else(|| self.openid.clone()),
@@ -334,7 +334,12 @@ impl TrialArgs {
             after: document("--after", &self.after)?,
             data: document("--data", &self.data)?,
             documents: ClusterDocuments(client),
-        })
+        };
+        if attempt.after.is_none() {
+            attempt.after = updated(attempt.action, attempt.before.as_deref(), attempt.data.as_deref())
+                .map_err(|failure| CliError::usage(format!("--data: {}", failure.message)))?;
+        }
+        Ok(attempt)
     }
 }
 

@@ -3,9 +3,10 @@
 //! Evaluation is the same as for requests, but uses the supplied documents instead of a query, so requirements on the
 //! query are ignored.
 
-use bson::{Bson, RawDocument, RawDocumentBuf, doc};
+use bson::{Bson, RawDocument, RawDocumentBuf, doc, rawdoc};
 use yunbase_base::call::{EndUser, Failure, LoginType};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_docdb_core::update::{Update, UpdateContext};
 
 use crate::access::{AFTER_UPDATE, Action, Permission, Rules};
 use crate::ast::{Expr, Expression, Kind};
@@ -101,6 +102,19 @@ impl<'a> Trial<'a> {
             document => document.map_or(Data::Nothing, Data::Document),
         }
     }
+}
+
+/// The result of an update that sets the fields of `data`, for a trial that states no document after it. `None` for other trials.
+pub fn updated(
+    action: Action,
+    before: Option<&RawDocument>,
+    data: Option<&RawDocument>,
+) -> Result<Option<RawDocumentBuf>, Failure> {
+    let (Action::Update, Some(before), Some(data)) = (action, before, data.filter(|data| !data.is_empty())) else {
+        return Ok(None);
+    };
+    let update = Update::parse(&rawdoc! { "$set": data.to_owned() }, &UpdateContext { now_ms: 0 })?;
+    Ok(Some(update.apply(before, false)?.unwrap_or_else(|| before.to_owned())))
 }
 
 /// Whether `rules` let everyone read `document` because of its own fields. Of a custom rule, only the alternatives

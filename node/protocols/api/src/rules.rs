@@ -26,7 +26,7 @@ use yunbase_protocol::proto::{RulePart, TrialUser, TryRulesRequest, TryRulesResp
 use yunbase_rules::access::{Permission, Rules, is_system};
 use yunbase_rules::limits::{TRIALS_MAX, TRIED_DOCUMENT_BYTES_MAX};
 use yunbase_rules::refusal::DENIED;
-use yunbase_rules::trial::{Part, Requirement, Trial, Verdict, explain, test};
+use yunbase_rules::trial::{Part, Requirement, Trial, Verdict, explain, test, updated};
 use yunbase_rules::{Action, Documents, Principal};
 
 use crate::data_service::document;
@@ -88,8 +88,11 @@ impl RulesService {
             let id = document("before_id", args.before_id)?;
             Some(reader.before(&args.collection, &id).await?)
         };
-        let after = given("after", args.after)?;
         let data = given("data", args.data)?;
+        let after = match given("after", args.after)? {
+            None => updated(action, before.as_deref(), data.as_deref())?,
+            stated => stated,
+        };
         let runtime = Handle::current();
         let trying = self.scan_threads.run(move || {
             // The thread keeps running, and keeps its slot, if the caller stops waiting.

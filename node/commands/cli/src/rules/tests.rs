@@ -66,6 +66,14 @@ async fn rules_that_are_set_and_rules_that_are_tried_judge_documents() {
     let own = r#"{"_openid": "ann"}"#;
     assert!(verdict(&target, &["test", "c", "read", "--openid", "ann", "--before", own]).await);
     assert!(!verdict(&target, &["test", "c", "read", "--openid", "bob", "--before", own]).await);
+    let rule = r#"{"write": "get(`database.users.${doc.team.lead}`).role == 'editor'"}"#;
+    for (data, is_allowed) in
+        [(r#"{"title": "a"}"#, true), (r#"{"team": {"lead": "bob"}}"#, false), (r#"{"team.lead": "bob"}"#, false)]
+    {
+        let before = r#"{"_id": 1, "team": {"lead": "ann"}}"#;
+        let words = ["test", "c", "update", "--openid", "ann", "--rule", rule, "--before", before, "--data", data];
+        assert_eq!(verdict(&target, &words).await, is_allowed, "{data}");
+    }
     let access = doc! { "mode": "ADMINONLY" };
     let collection = client.collection::<Document>("c");
     collection.set_access(&access).await.unwrap();
