@@ -168,6 +168,11 @@ impl Auth {
         Ok(move_documents(&store, &scope, &moves).await?)
     }
 
+    /// Whether `openid` is the `_openid` of a user who is not anonymous.
+    pub async fn has_holder(&self, scope: &Scope, openid: &str) -> AuthResult<bool> {
+        Ok(!self.holders(scope, openid).await?.is_empty())
+    }
+
     /// The users whose `_openid` this is, except anonymous ones, whom only that WeChat account signs in.
     async fn holders(&self, scope: &Scope, openid: &str) -> AuthResult<Vec<UserRecord>> {
         let search = Search {

@@ -107,8 +107,8 @@ test('a server that decodes Authorization finds no other user there, and an app 
   const other = await signedIn();
   const [own, victim] = [claimsOf(user.token), claimsOf(other.token)];
   assert.notEqual(own.sub, victim.sub);
-  const forged = [{ sub: victim.sub }, { sub: [victim.sub] }, { uid: ` ${victim.sub}` }, { sub: own.sub, provider_sub: victim.openid }, { sub: 'nobody', provider_sub: 'o-unknown' }];
-  const ofApp = [{ sub: 'customer-77', role: 'staff' }, { sub: 77 }, { sub: own.sub, openid: own.openid }];
+  const forged = [{ sub: victim.sub }, { sub: [victim.sub] }, { sub: own.sub, openid: victim.openid }, { uid: ` ${victim.sub}` }, { sub: own.sub, provider_sub: victim.openid }, { sub: 'nobody', provider_sub: 'o-unknown' }];
+  const ofApp = [{ sub: 'customer-77', role: 'staff' }, { sub: 77 }, { sub: own.sub, openid: own.openid }, { openid: 'o-unknown' }];
   for (const route of ['/v1/functions/echo/a?webfn=true', '/v1/cloudrun/orders/a', `/http/${env}/closed/a`]) {
     const seen = async (headers) => (await request(urls[0] + route, { headers })).json.headers.authorization;
     const beside = (authorization) => seen({ authorization, 'x-yunbase-authorization': `Bearer ${user.token}` });

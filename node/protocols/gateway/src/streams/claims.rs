@@ -24,7 +24,9 @@ use crate::GatewayState;
 /// The claims that the vendor's code reads as the user's id.
 const UID_CLAIMS: [&str; 2] = ["sub", "uid"];
 /// The claim that it reads as the user's OPENID. Only the vendor's tokens have it.
-const OPENID_CLAIM: &str = "provider_sub";
+const VENDOR_OPENID_CLAIM: &str = "provider_sub";
+/// The OPENID in the node's own tokens, and in those of many apps.
+const OPENID_CLAIM: &str = "openid";
 
 const BASE64: GeneralPurpose = GeneralPurpose::new(&URL_SAFE, NO_PAD.with_decode_allow_trailing_bits(true));
 
@@ -43,17 +45,22 @@ pub(crate) async fn names_another_user(
         return Ok(true);
     }
     let claims = claims_of(value.as_bytes());
-    if claims.get(OPENID_CLAIM).is_some_and(|openid| *openid != user.openid) {
+    if claims.get(VENDOR_OPENID_CLAIM).is_some_and(|openid| *openid != user.openid) {
         return Ok(true);
     }
     let Some(auth) = &state.auth else {
         return Ok(false);
     };
+    let scope =
+        || auth.scope(&call.env, &call.request_id, call.deadline.saturating_duration_since(Instant::now()), None);
+    if let Some(openid) = claims.get(OPENID_CLAIM).filter(|openid| **openid != user.openid)
+        && auth.has_holder(&scope()?, openid).await?
+    {
+        return Ok(true);
+    }
     let other_uids = UID_CLAIMS.map(|name| claims.get(name).filter(|uid| **uid != user.uid));
     for uid in other_uids.into_iter().flatten() {
-        let timeout = call.deadline.saturating_duration_since(Instant::now());
-        let scope = auth.scope(&call.env, &call.request_id, timeout, None)?;
-        match auth.named(&scope, Named::Uid(uid)).await {
+        match auth.named(&scope()?, Named::Uid(uid)).await {
             Ok(_) => return Ok(true),
             Err(error) if error.reason == Reason::UserNotFound => {}
             Err(error) => return Err(error.into()),
