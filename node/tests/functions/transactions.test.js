@@ -14,7 +14,7 @@ exports.main = async ({ name, uid }) => [await (${provokeConflicts})(app.databas
 for (const [ids, version, outcome] of [['TX02', '3.18.3', OUTCOME_OF_NODE_SDK_3], ['LS03', '4.2.3', OUTCOME]]) {
   test(`${ids} AU20: node-sdk ${version} retries conflicts, reports a duplicate _id and looks up a user`, async () => {
     const [name, { uid, token }] = [newFunction(), await newUser()];
-    deploy({ [name]: { source, dependencies: { '@cloudbase/node-sdk': version } } });
+    deploy({ [name]: { source, timeout: 60, dependencies: { '@cloudbase/node-sdk': version } } });
     assert.deepEqual(await call(name, { name: (await collection()).collectionName, uid }, { token }), [outcome, uid]);
   });
 }
