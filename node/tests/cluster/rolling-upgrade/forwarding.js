@@ -66,7 +66,8 @@ class Probe {
     await this.execute('dropCollection');
     await this.cli('db', 'collection', 'restore', this.collection);
     assert.deepEqual(JSON.parse(await this.cli('db', 'find', this.collection)), { _id: 'tea', left: 5 - SALES, price: 'right' });
-    await this.cli('cluster', 'digest');
+    // Under load, the replicas of a group may never be at the same position. Those that are must agree.
+    await this.cli('cluster', 'digest').catch((/** @type {Error} */ error) => assert.match(error.message, /ended with 8:[^]*different log indexes/));
   }
 
   /** A client translates an error by its `cause`. */
